@@ -40,8 +40,8 @@ std::optional<ops::Pending> AskAllPending(AskedNode& node, typename Op::Paramete
 int ReportPendingGaps(AskedNode& node, const ops::Pending& all) {
   if (all.other_topic) {
     node.Note(
-        "messages with this id that may be replies, another tenant's, or delayed under another "
-        "topic are left out, as on " +
+        "messages that may be replies, another tenant's, or delayed under another topic are left "
+        "out, as on " +
         CellOf(node.tenant.OwnName(ops::Holds::kTopic, *all.other_topic)) +
         "; if that is the command, give its topic with --filter");
   }
@@ -123,7 +123,8 @@ int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
   for (const std::string& due : DelayedTexts(*all))
     code = node.Fail("already due: " + due + "; repeat the command to search the clients' queues");
   // A publish that was not found has not been stopped.
-  if (all->waiting == 0) return all->withdrawn == 0 && !line.id.empty() ? kExitProblem : code;
+  const bool missed = all->withdrawn == 0 && (!line.id.empty() || all->other_topic);
+  if (all->waiting == 0) return missed ? kExitProblem : code;
   return node.Fail(
       absl::StrCat("too late for ", CountedAs(all->waiting, "client"), " (", all->offline,
                    " offline): it has been sent; --force ends it for those that are offline"));

@@ -22,7 +22,8 @@ int Publish(AskedNode& node, const PublishOptions& options) {
   if (options.wait) return PublishAndWait(node, body, options.waiting);
   body.correlation_data_base64 = ops::UnlessEmpty(absl::Base64Escape(options.waiting.id));
   return node.Show<ops::PublishMessage>({.body = body}, [&](const ops::Published& answer) {
-    node.out << (answer.no_subscriber ? "published; no subscription matches\n" : "published\n");
+    node.out << (answer.no_subscriber ? "published; no client's subscription matches\n"
+                                      : "published\n");
   });
 }
 

@@ -96,7 +96,7 @@ int RequestFromDevice(AskedNode& node, const RequestOptions& options) {
   const auto published = node.Ask<ops::PublishMessage>({.body = body});
   if (!published) return node.code;
   if (published->no_subscriber)
-    return node.Fail("no subscription matches " + CellOf(options.message.topic));
+    return node.Fail("no client's subscription matches " + CellOf(options.message.topic));
   return AwaitReply(node, &live, *match, options);
 }
 

@@ -67,7 +67,7 @@ def test_clients(node, name):
 
 
 def test_messages(node, name):
-    assert "no subscription matches" in ctl("publish", f"{name}/a", "--message", "one", "--retain", *node.server)
+    assert "no client's subscription matches" in ctl("publish", f"{name}/a", "--message", "one", "--retain", *node.server)
     ctl("publish", f"{name}/b", "--file", "-", "--retain", "--qos", "2", "--user-property", "k=v", *node.server, stdin="two")
     listed = ctl("retained", "list", f"{name}/#", *node.server)
     assert [line.split()[-1] for line in listed.splitlines()] == ["TOPIC", f"{name}/a", f"{name}/b"]

@@ -137,6 +137,8 @@ def test_a_scheduled_command_is_counted_and_withdrawn(site, name):
     assert pending(site, "count", "--filter", f"later/{name}/#")["delayed"] == {"later": 303}
     missed = ctl(site.node(), "pending", "withdraw", name, "--filter", f"{name}/config", code=1)
     assert f"left out, as on later/{name}/" in missed.stderr
+    by_result = ctl(site.node(), "pending", "withdraw", "--filter", f"{name}/config", "--yes", code=1)
+    assert "left out, as on later/" in by_result.stderr
     assert ctl(site.node(), "pending", "withdraw", name).stdout == "3 messages withdrawn\n"
     assert pending(site, "count", "--filter", f"later/{name}/#")["delayed"] == {"later": 300}
     assert pending(site, "withdraw", "--filter", f"later/{name}/#")["withdrawn"] == 300

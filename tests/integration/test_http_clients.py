@@ -157,6 +157,14 @@ def test_match_reads_the_format_of_each_topic(site, caller, device):
     assert "lacks the field 'key'" in caller.post("rpc/in?reply=rpc/out&match=key", b"\x08\x07").json["error"]
 
 
+def test_a_reply_with_a_bad_character_matches(caller, device):
+    device.subscribe("plain/in", qos=1)
+    caller.send("plain/in?reply=plain/out&match=id&timeout=5s", b'{"id":7}')
+    device.take()
+    device.publish("plain/out", b'{"id":7,"unit":"\xb0C"}', qos=1)
+    assert caller.answer().status == 200
+
+
 def test_skeinmqctl_matches_by_the_format(site, device):
     device.subscribe("rpc/in", qos=1)
     with concurrent.futures.ThreadPoolExecutor() as pool:

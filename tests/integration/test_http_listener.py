@@ -295,7 +295,7 @@ def test_a_node_that_stops_waits_for_its_devices_replies_but_not_for_ever():
 
 def test_skeinmqctl_asks_a_device(site, subscriber, name):
     ask = ("request", f"{name}/in", '{"id":7}', "--reply", f"{name}/out", "--timeout")
-    assert "no subscription matches" in ctl(site, *ask, "5m", code=1).stderr
+    assert "no client's subscription matches" in ctl(site, *ask, "5m", code=1).stderr
     device = subscriber(f"{name}/in")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asked = pool.submit(ctl, site, *ask, "5m")

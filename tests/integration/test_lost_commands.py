@@ -44,7 +44,7 @@ def test_a_rule_and_a_stream_are_no_receivers(site, name, qos):
         assert caller.post(f"{topic}?qos={qos}").status == 202
         auditor.take(topic="audit")
         assert caller.post(f"{topic}?qos={qos}&reply=fleet/{name}/replies&timeout=1m").status == 404
-        assert "no subscription matches" in ctl(site, "publish", topic, "--message", "stop", "--qos", str(qos)).stdout
+        assert "no client's subscription matches" in ctl(site, "publish", topic, "--message", "stop", "--qos", str(qos)).stdout
         assert value(site, "skeinmq_messages_dropped_total", reason="no_subscriber") == dropped
         with connect(site, name) as device:
             device.subscribe("fleet/+/commands", qos=1)

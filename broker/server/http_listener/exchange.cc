@@ -167,7 +167,7 @@ std::optional<Response> Exchange::OnAcknowledged(mqtt::ReasonCode reason) {
   const bool matched = reason != mqtt::ReasonCode::kNoMatchingSubscribers;
   if (!call_.waits()) return AnswerToPlainPublish(request(), matched);
   if (matched) return std::nullopt;
-  return Refusal(route_, 404, "no subscription matches '" + request().topic + "'");
+  return Refusal(route_, 404, "no client's subscription matches '" + request().topic + "'");
 }
 
 std::optional<Response> Exchange::OnMessage(std::string_view topic, ParsedMessage* parsed) {

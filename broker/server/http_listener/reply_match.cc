@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/base/json_reader.h"
+#include "broker/rules/payload.h"
 
 namespace skein::http {
 namespace {
@@ -21,6 +22,7 @@ void JsonMembers::Parse(const TopicFormat& format) {
   rules::Decoded decoded;
   if (const rules::Format* const found = format.formats.OfTopic(format.topic))
     decoded = found->Decode(format.topic, payload_, ReplyMatch::kMaxBytes);
+  if (decoded.json.empty()) decoded.json = connectors::RepairedJson(payload_).value_or("");
   parsed_bytes_ = payload_.size() + decoded.cost;
   const auto json = ReadJson(decoded.json.empty() ? payload_ : decoded.json, {.payload = true});
   if (!json.ok() || !json->is_object()) return;

@@ -145,14 +145,18 @@ queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session:
   return scan->query.withdraws ? Next::kNext : Next::kFinish;
 }
 
-// A rule can publish to any topic, so a delayed message with the id is named whatever its topic.
+// A rule can publish to any topic, so a delayed message is named whatever its topic, unless it is
+// another tenant's.
 bool PendingScans::Selects(Scan* scan, const Visit& visit, const mqtt::Message& message) {
   const PendingQuery& query = scan->query;
   const bool of_client = visit.rule.empty();
   const bool in_scope =
       MatchesFilter(message, query) && (of_client || IsDelayedForPrefix(env_, message, query));
   if (in_scope && IsMeantById(env_, quota_.rules, message, query)) return true;
-  if (!query.id.empty() && (in_scope || !of_client)) scan->report->other_topic = message.topic();
+  const bool may_be_meant = of_client ? in_scope
+                                      : IsDelayedForPrefix(env_, message, query) ||
+                                            env_.tenants.HolderOfTopic(message.topic()).empty();
+  if (may_be_meant) scan->report->other_topic = message.topic();
   return false;
 }
 

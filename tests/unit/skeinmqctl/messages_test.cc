@@ -39,7 +39,7 @@ TEST(MessageCommandsTest, PublishSendsItsOptions) {
   EXPECT_EQ(body.qos, 0U);
   EXPECT_TRUE(body.retain);
   EXPECT_EQ(body.user_properties.value().at(0), (ops::Texts{"k", "v=w"}));
-  EXPECT_EQ(node.Run({"publish", "t"}).out, "published; no subscription matches\n");
+  EXPECT_EQ(node.Run({"publish", "t"}).out, "published; no client's subscription matches\n");
 }
 
 TEST(MessageCommandsTest, PublishWaitTellsThatNobodyHasSubscribed) {
@@ -100,7 +100,7 @@ TEST(MessageCommandsTest, RequestFailsAtOnceIfNoReplyCanCome) {
   EXPECT_EQ(node.Run({"request", "cmd", "--reply", "t/+"}).code, kExitUsage);
   EXPECT_TRUE(asked.empty());
   EXPECT_THAT(node.Run({"request", "cmd", "--reply", "t"}).err,
-              HasSubstr("no subscription matches cmd"));
+              HasSubstr("no client's subscription matches cmd"));
 }
 
 TEST(MessageCommandsTest, SubscribeGoesOnAfterTheLastAnswer) {
