@@ -35,14 +35,14 @@ export async function startBrowser() {
 
 // A page and what went wrong in it. `expect(pattern)`: an error that the test provokes.
 export class Visit {
-  static async open(browser, url, { hash = "", viewport = WIDE, scheme = "light", scale = 1, zone = "UTC" } = {}) {
+  static async open(browser, url, { hash = "", viewport = WIDE, scheme = "light", scale = 1, zone = "UTC", touch = false } = {}) {
     const visit = new Visit();
     visit.base = url;
     visit.wrong = [];
     visit.expected = [];
     visit.hosts = [new URL(url).host];
     visit.context = await browser.newContext({
-      viewport, colorScheme: scheme, reducedMotion: "reduce", deviceScaleFactor: scale, timezoneId: zone,
+      viewport, colorScheme: scheme, reducedMotion: "reduce", deviceScaleFactor: scale, timezoneId: zone, hasTouch: touch,
     });
     visit.page = await visit.context.newPage();
     visit.page.setDefaultTimeout(PATIENCE);

@@ -1,51 +1,10 @@
 // Commands to a device and to a fleet, a rule's page, and the form of a role: against a real node.
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
-import { Broker, mqtt, TOKEN } from "./broker.mjs";
-import { LAPTOP, PHONE, startBrowser, until, Visit } from "./browser.mjs";
+import { test } from "node:test";
+import { PHONE, until } from "./browser.mjs";
+import { looksRight, oneNode, press } from "./one_node.mjs";
 
-const DURABLE = { clean: false, protocolVersion: 5, properties: { sessionExpiryInterval: 3600 } };
-
-const broker = new Broker();
-const clients = [];
-let browser;
-
-before(async () => {
-  await broker.ready();
-  browser = await startBrowser();
-});
-after(async () => {
-  for (const client of clients) client.end(true);
-  await browser?.close();
-  await broker.stop();
-});
-
-const read = async (path) => (await broker.ask(path)).json();
-const put = async (path, body) => assert.ok((await broker.ask(path, "PUT", JSON.stringify(body))).ok, path);
-const press = (visit, name) => visit.page.getByRole("button", { name, exact: true }).click();
-
-async function open(hash) {
-  const visit = await Visit.open(browser, broker.url, { hash, viewport: LAPTOP });
-  visit.expect(/401/);
-  await visit.page.getByLabel("Token").fill(TOKEN);
-  await visit.page.getByLabel("Token").press("Enter");
-  return visit;
-}
-
-async function device(clientId, filter, fields = {}) {
-  const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${broker.port(0)}`, { clientId, reconnectPeriod: 0, ...DURABLE, ...fields });
-  clients.push(client);
-  await client.subscribeAsync(filter, { qos: 1 });
-  return client;
-}
-
-async function looksRight(visit, name) {
-  await visit.pictures(name);
-  assert.deepEqual([await visit.findings(), await visit.cutOff()], [[], []], name);
-  await visit.page.setViewportSize(PHONE);
-  assert.equal(await visit.overflow(), 0, name);
-  await visit.page.setViewportSize(LAPTOP);
-}
+const { broker, device, open, put, read } = oneNode();
 
 test("a device's page shows its last values, and sends it a command", async () => {
   const pump = await device("pump-1", "fleet/pump-1/commands");
