@@ -142,11 +142,13 @@ export function doneText(text: string, answer: { silent_nodes?: string[] }): str
   return answer.silent_nodes?.length ? `${text} Not confirmed yet by ${answer.silent_nodes.join(", ")}.` : text;
 }
 
+export const CHANGED_MEANWHILE = "Somebody else has changed it meanwhile. Close this, look at it, and try again.";
+
 // For people: why something did not work.
 export function explainError(error: unknown): string {
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
   if (error.status === 403) return `Your token does not allow this: ${error.message}.`;
-  if (error.status === 412) return "Somebody else has changed it meanwhile. Close this, look at it, and try again.";
+  if (error.status === 412) return CHANGED_MEANWHILE;
   if (error.status === 404) return `Not found: ${error.message}.`;
   const text = error.message;
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;

@@ -12,12 +12,18 @@ export function outcomeText(text: string, outcome: DefinitionChanges): string {
   return [doneText(text, outcome), ...pending, ...outcome.warnings].join(" ");
 }
 
-// Without `stored`, the name must be new. Empty fields are left out. Returns what was done, in words.
-export async function saveDefinition(kind: Definition["kind"], name: string, fields: Fields, stored?: Definition): Promise<string> {
+// A definition as a form has shown or saved it.
+export type Revised = Pick<Definition, "kind" | "name" | "owner" | "revision" | "fields">;
+
+// Without `stored`, the name must be new. Empty fields are left out. `text` says what was done.
+export async function saveDefinition(kind: Definition["kind"], name: string, fields: Fields, stored?: Revised) {
   const body = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== "")) as DefinitionFields;
   try {
     const outcome = await ask(PUT_DEFINITION, { parameters: { kind, name }, body, revision: stored?.revision ?? 0 });
-    return outcomeText(`Saved ${name}.`, outcome);
+    // Without a change, the answer has the revision of all definitions.
+    const revision = (outcome.changes.length > 0 ? outcome.revision : stored?.revision) ?? null;
+    const saved: Revised = { kind, name, owner: stored?.owner ?? null, revision, fields: body as Revised["fields"] };
+    return { text: outcomeText(`Saved ${name}.`, outcome), saved };
   } catch (error) {
     // A place in the request means nothing to somebody who has filled in a form.
     if (error instanceof Error) error.message = error.message.replace(/^body:\d+:\d+: /gm, "");

@@ -1,7 +1,7 @@
 // Forms that save a definition: a rule or a check from Try SQL, and a work queue.
 import { useState } from "preact/hooks";
 import type { Definition } from "../lib/api_types";
-import { saveDefinition, type Fields } from "../lib/definitions";
+import { saveDefinition, type Fields, type Revised } from "../lib/definitions";
 import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field, TextArea } from "../ui/parts";
@@ -20,9 +20,9 @@ interface SqlProps {
   isRule: boolean;
   sql?: string; // as it was tried; without it, the form has a field for it
   topic?: string;
-  stored?: Definition;
+  stored?: Revised;
   close: () => void;
-  saved: () => void;
+  saved: (definition: Revised) => void;
 }
 
 export function SqlForm({ isRule, sql: tried, topic = "", stored, close, saved }: SqlProps) {
@@ -38,14 +38,15 @@ export function SqlForm({ isRule, sql: tried, topic = "", stored, close, saved }
     const fields = isRule
       ? { ...made, from: withFirst(filter, old.from), select: sql }
       : { topics: withFirst(filter, old.topics), require: sql, action };
-    const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields }, stored);
-    saved();
-    return done;
+    const replaced = name === stored?.name ? stored : undefined; // another name saves a copy
+    const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields, name }, replaced);
+    saved(done.saved);
+    return done.text;
   };
   const title = `${tried === undefined ? "Edit" : "Save"} ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`;
   return (
     <FormDialog title={title} action="Save" submit={submit} close={close}>
-      {!stored && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
+      {tried !== undefined && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
       <Field id="filter" label="Messages on" value={filter} onInput={setFilter} mono required />
       {!stored && !/[+#]/.test(filter) && <p class="quiet small">This is one topic. Write + for a level that differs between devices.</p>}
       {tried === undefined && <TextArea id="saved-sql" label={isRule ? "Statement" : "Condition"} value={sql} onInput={setSql} rows={6} />}
@@ -85,7 +86,7 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
     const name = stored?.name ?? tenant.wholeGroup(text("name"));
     const done = await saveDefinition("queues", name, { ...fields, name, from: tenant.wholeTopic(text("from")) }, stored);
     saved();
-    return done;
+    return done.text;
   };
   return (
     <FormDialog title={stored ? `Edit ${text("name")}` : "New queue"} action="Save" submit={submit} close={close}>

@@ -1,6 +1,6 @@
 // Connectors, checks, queues, receipts and stamps: where each comes from, and an editor that shows what it would change.
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api";
+import { ask, CHANGED_MEANWHILE } from "../lib/api";
 import type { Definition, DefinitionChange, DefinitionChanges } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { diffLines, outcomeText, PUT_DEFINITION } from "../lib/definitions";
@@ -19,12 +19,12 @@ const TONES: Record<Definition["state"], Tone> = { active: "good", paused: "plai
 const MARKS = { " ": undefined, "-": "diff-removed", "+": "diff-added" };
 const EXAMPLE = "stamps:\n  - {name: who, topics: [fleet/#]}";
 
-// The stored definition with this name, if the token may change it.
-export function useStored(kind: string, name: string | undefined): { stored?: Definition; refresh: () => void } {
+// The stored definition with this name, if the token may change it. everyMs: as for usePoll().
+export function useStored(kind: string, name: string | undefined, everyMs?: number) {
   const wanted = useAllowed(PUT_DEFINITION) && name !== undefined;
-  const { data, refresh } = usePoll(`definition ${wanted} ${kind} ${name}`, async (signal) =>
-    (wanted ? ask("GET definitions", { signal }) : null));
-  return { stored: data?.definitions.find((each) => each.kind === kind && each.name === name && each.fields), refresh };
+  const { data, error, refresh } = usePoll(`definition ${wanted} ${kind} ${name}`, async (signal) =>
+    (wanted ? (await ask("GET definitions", { signal })).definitions : []), everyMs);
+  return { stored: data?.find((each) => each.kind === kind && each.name === name && each.fields), loaded: data !== null, error, refresh };
 }
 
 function Diff({ change }: { change: DefinitionChange }) {
@@ -45,6 +45,9 @@ function Editor({ stored, close, saved }: { stored?: Definition; close: () => vo
   const send = (dryRun: boolean) => ask(CHANGE, { parameters: { dry_run: dryRun, force }, body: { document: text, source: "line" } });
   const submit = async () => {
     const planned = await send(true);
+    // A document has no revision, so the dry run has to show that the entry is still the one that was opened.
+    const own = planned.changes.find(({ kind, name }) => kind === stored?.kind && name === stored.name);
+    if (own && own.before !== stored?.yaml) throw new Error(CHANGED_MEANWHILE);
     setShown({ ...planned, text, force });
     if (!current?.changes.length || JSON.stringify(planned.changes) !== JSON.stringify(current.changes)) return null;
     const outcome = await send(false);

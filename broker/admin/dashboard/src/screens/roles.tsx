@@ -36,7 +36,6 @@ function Loss({ preview: { users, lost } }: { preview: Preview }) {
 
 // role: to be changed; none: a new one, whose name must be free, for PUT would replace that role.
 function RoleForm({ role, close, done }: { role?: Role; close: () => void; done: () => void }) {
-  const [opened] = useState(role); // the revision that the operator saw
   const [name, setName] = useState(role?.name ?? "");
   const [list, setList] = useState(role?.rules ?? [FIRST_RULE]);
   const [yaml, setYaml] = useState(list.length > MOST_IN_FORM ? rulesText(list) : null); // null: the form is shown
@@ -45,9 +44,9 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
   const [preview, setPreview] = useState<Preview>();
   const warned = preview?.text === rules;
   const submit = async () => {
-    if (!opened && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
-    const request = { body: { rules: yaml === null ? rulesOfForm(list) : rulesOfText(yaml), note }, revision: opened?.revision ?? 0 };
-    if (opened && !warned && rules !== rulesText(opened.rules)) {
+    if (!role && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
+    const request = { body: { rules: yaml === null ? rulesOfForm(list) : rulesOfText(yaml), note }, revision: role?.revision ?? 0 };
+    if (role && !warned && rules !== rulesText(role.rules)) {
       const { users, lost = null } = await ask("PUT roles/{name}", { ...request, parameters: { name, dry_run: true } });
       if (users > 0 && lost?.length !== 0) {
         setPreview({ text: rules, users, lost });
@@ -60,10 +59,10 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
   };
   return (
     <FormDialog
-      title={opened ? `Edit the role ${name}` : "Add a role"} action={warned ? "Save anyway" : "Save"} danger={warned}
+      title={role ? `Edit the role ${name}` : "Add a role"} action={warned ? "Save anyway" : "Save"} danger={warned}
       submit={submit} close={close}
     >
-      {!opened && <Field id="name" label="Role name" value={name} onInput={setName} mono required />}
+      {!role && <Field id="name" label="Role name" value={name} onInput={setName} mono required />}
       {yaml !== null && <TextArea id="rules" label="Rules" value={yaml} onInput={setYaml} rows={8} />}
       {yaml === null && (
         <>

@@ -1,8 +1,8 @@
 // Runs the SQL of a rule or a check on a sample or a live message. Nothing is published until it is saved.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import type { Definition, SqlRow, SqlTrial, SqlTrialRequest } from "../lib/api_types";
-import { PUT_DEFINITION } from "../lib/definitions";
+import type { SqlRow, SqlTrial, SqlTrialRequest } from "../lib/api_types";
+import { PUT_DEFINITION, type Revised } from "../lib/definitions";
 import { forAllDevices } from "../lib/device_topics";
 import { compareTimes } from "../lib/format";
 import { asText, decodeBase64, preview } from "../lib/payload";
@@ -87,17 +87,22 @@ function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
   );
 }
 
-// The address may name a stored rule or check, which Save then changes.
+// The address may name a stored rule or check, which Save then changes. It is read once, like the text that is edited.
 export function SqlScreen({ route }: { route: Route }) {
-  const { stored, refresh } = useStored(route.query.kind ?? "", route.query.name);
-  return route.query.name && !stored ? <Loading /> : <SqlTrialForm route={route} stored={stored} saved={refresh} />;
+  const { kind = "", name } = route.query;
+  const { stored, loaded, error } = useStored(kind, name, 0);
+  if (!name || stored) return <SqlTrialForm route={route} opened={stored} />;
+  if (!loaded) return error ? <Problem error={error} /> : <Loading />;
+  return <Empty>There is no rule or check {name} that you can change. <a href={hashOf("rules")}>All rules</a></Empty>;
 }
 
-function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definition; saved: () => void }) {
+function SqlTrialForm({ route, opened }: { route: Route; opened?: Revised }) {
   const tenant = useTenant();
-  const old = stored?.fields;
+  const [latest, setLatest] = useState(opened); // what the next Save changes
+  const old = opened?.fields;
   const watched = old ? String([old.from ?? old.topics].flat()[0]) : route.query.topic;
-  const [kind, setKind] = useState(stored?.kind === "checks" ? "require" : "select");
+  const [kind, setKind] = useState(opened?.kind === "checks" ? "require" : "select");
+  const stored = latest?.kind === (kind === "select" ? "connectors" : "checks") ? latest : undefined;
   const [text, setText] = useState(String(old?.[kind] ?? route.query.select ?? exampleFor(tenant.topicPrefix)));
   const [topic, setTopic] = useState(tenant.ownTopic(watched ?? "fleet/sensor-1/telemetry"));
   const whole = tenant.wholeFilter(topic);
@@ -115,7 +120,7 @@ function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definit
   };
   const fleet = tenant.wholeFilter(forAllDevices(topic, [client, user]));
   const form = (close: () => void) =>
-    <SqlForm isRule={kind === "select"} sql={text} topic={fleet} stored={stored} close={close} saved={saved} />;
+    <SqlForm isRule={kind === "select"} sql={text} topic={fleet} stored={stored} close={close} saved={setLatest} />;
   return (
     <>
       <a class="back" href={hashOf("rules")}>All rules</a>
@@ -123,7 +128,7 @@ function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definit
       <p class="quiet">What {stored?.name ?? "a rule or a check"} would do with a message. Nothing is published until you save it.</p>
       {tenant.name && <p class="quiet break">SQL reads and returns whole names. It sees this topic as <code>{whole}</code>.</p>}
       <form class="panel form-grid" onSubmit={run}>
-        {!stored && <Choice id="kind" label="Kind" value={kind} onInput={setKind} options={KINDS} />}
+        {!opened && <Choice id="kind" label="Kind" value={kind} onInput={setKind} options={KINDS} />}
         <Field id="topic" label={live ? "Topic filter" : "Topic"} value={topic} onInput={setTopic} mono required />
         {!live && <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />}
         {!live && <Field id="user" label="User name (optional)" value={user} onInput={setUser} mono />}

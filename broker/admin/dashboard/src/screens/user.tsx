@@ -104,7 +104,6 @@ function Removals({ user, roles, rules, superuser }: { user: User; roles: string
 
 // user: to be changed; none: a new one.
 export function UserForm({ user, close, done, generated }: { user?: User; close: () => void } & Changing) {
-  const [opened] = useState(user); // the revision that the operator saw
   const [name, setName] = useState(user?.name ?? "");
   const [password, setPassword] = useState("");
   const [choice, setChoice] = useState({ tenant: useTenant().name, outside: false });
@@ -114,27 +113,27 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
   const [superuser, setSuperuser] = useState(user?.superuser ?? false);
   const [note, setNote] = useState(user?.note ?? "");
   // The name of a role may have a comma: what was not edited is not split again.
-  const names = roles === opened?.roles.join(", ") ? opened.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
+  const names = roles === user?.roles.join(", ") ? user.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
   const submit = async () => {
     const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note };
-    const answer = opened
-      ? await ask("PATCH users/{name}", { parameters: { name }, body: fields, revision: opened.revision })
+    const answer = user
+      ? await ask("PATCH users/{name}", { parameters: { name }, body: fields, revision: user.revision })
       : await ask("POST users", { body: { name, ...(await chosenTenant(choice)), ...fields, password: password || undefined } });
     const wholeName = answer.name;
     if (answer.password) generated({ name: wholeName, password: answer.password });
     done();
     for (const warning of answer.warnings ?? []) complain(`Warning: ${warning}.`);
-    return doneText(`${wholeName} is ${opened ? "changed" : "added"}.`, answer);
+    return doneText(`${wholeName} is ${user ? "changed" : "added"}.`, answer);
   };
   return (
-    <FormDialog title={opened ? `Edit ${name}` : "Add a user"} action={opened ? "Save" : "Add"} submit={submit} close={close}>
-      {!opened && (
+    <FormDialog title={user ? `Edit ${name}` : "Add a user"} action={user ? "Save" : "Add"} submit={submit} close={close}>
+      {!user && (
         <div class="row">
           <Field id="name" label="User name" value={name} onInput={setName} mono required />
           <PasswordField value={password} onInput={setPassword} />
         </div>
       )}
-      {!opened && <TenantFields label="Tenant" outsideLabel="No tenant" choice={choice} change={setChoice} />}
+      {!user && <TenantFields label="Tenant" outsideLabel="No tenant" choice={choice} change={setChoice} />}
       <div class="row">
         <Field id="roles" label="Roles, in order, with commas" value={roles} onInput={setRoles} />
         <Field id="client-id" label="Only this client id (optional)" value={clientId} onInput={setClientId} mono />
@@ -143,7 +142,7 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
       <TextArea id="rules" label="Own rules, asked first (optional)" value={rules} onInput={setRules} />
       <Field id="note" label="Note" value={note} onInput={setNote} />
       <Check label="Superuser: no rule is asked" checked={superuser} onInput={setSuperuser} />
-      {opened && <Removals user={opened} roles={names} rules={rules} superuser={superuser} />}
+      {user && <Removals user={user} roles={names} rules={rules} superuser={superuser} />}
       {!superuser && roles.trim() === "" && rules.trim() === "" && <WithoutRole />}
     </FormDialog>
   );

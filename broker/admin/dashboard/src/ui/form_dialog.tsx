@@ -59,14 +59,16 @@ interface OpenerProps {
   form: (close: () => void) => ComponentChildren; // exists only while it is open, so it begins with fresh values
 }
 
+// An open form keeps the properties of the moment of the click. So it saves against the revision whose values it shows,
+// whatever the screen's polls bring meanwhile.
 export function FormButton({ needs, label, primary, danger, small, form }: OpenerProps) {
-  const [open, setOpen] = useState(false);
+  const [opened, setOpened] = useState<ComponentChildren>(null);
   if (!useAllowed(needs)) return null;
   const kind = ["button", primary && "button-full", danger && "button-danger", small && "button-small"].filter(Boolean).join(" ");
   return (
     <>
-      <button type="button" class={kind} onClick={() => setOpen(true)}>{label}</button>
-      {open && form(() => setOpen(false))}
+      <button type="button" class={kind} onClick={() => setOpened(form(() => setOpened(null)))}>{label}</button>
+      {opened}
     </>
   );
 }

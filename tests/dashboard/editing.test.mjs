@@ -1,0 +1,87 @@
+// Saving and deleting definitions: two editors, backlogs, trials and the words of refusals. Against a real node.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "./browser.mjs";
+import { looksRight, oneNode, press } from "./one_node.mjs";
+
+const { call, device, open, publish, put, read, stored } = oneNode();
+
+const selectOf = (level) => `SELECT '${level}/' || level(2) AS topic FROM messages`;
+const ruleOf = (name, fields) =>
+  ({ type: "republish", from: [`${name}/+`], publish_to: [`${name}-out/#`], select: selectOf(`${name}-out`), ...fields });
+const dialogOf = (visit) => visit.page.getByRole("dialog");
+
+async function putRule(name, fields) {
+  await put(`definitions/connectors/${name}`, ruleOf(name, fields));
+  await until(async () => (await read(`connectors/${name}`)).state === "running", `${name} runs`);
+}
+
+// Polls follow each other, so the page has drawn the first of two answers that were asked for after now.
+async function polled(visit, path = "definitions") {
+  for (let round = 0; round < 2; round += 1) await visit.page.waitForRequest(`**/api/v1/${path}`);
+}
+
+test("the form of a queue does not undo what another operator has saved", async () => {
+  await put("definitions/queues/paint", { from: "paint/+" });
+  const visit = await open("#/queues/paint");
+  visit.expect(/412/);
+  await press(visit, "Edit");
+  await visit.page.getByText("Retries and limits").click();
+  await put("definitions/queues/paint", { from: "paint/+", max_bytes: "2MiB" });
+  await polled(visit);
+  await visit.complete({ "Unacknowledged jobs": "3" }, "Save");
+  await visit.text("Somebody else has changed it");
+  assert.equal((await stored("paint")).fields.max_bytes, "2MiB");
+  await visit.close();
+});
+
+test("nor do the form of a rule, its trial and the YAML editor", async () => {
+  await putRule("twice");
+  const visit = await open("#/rules/twice");
+  visit.expect(/412/);
+  const refused = async (delay, save, path) => {
+    await putRule("twice", { delay });
+    await polled(visit, path);
+    await save();
+    await dialogOf(visit).getByText("Somebody else has changed it").waitFor();
+    assert.equal((await stored("twice")).fields.delay, delay);
+    await visit.complete({}, "Cancel");
+  };
+  await press(visit, "Edit");
+  await refused("1h", () => visit.complete({ Statement: `${selectOf("twice-out")} WHERE NOT retain` }, "Save"));
+  await visit.go("#/sql?kind=connectors&name=twice", "Try SQL");
+  await refused("2h", () => visit.submit("Save"), "overview"); // the trial itself polls nothing
+  await visit.go("#/definitions", "Definitions");
+  await visit.page.getByRole("row", { name: /^twice/ }).getByRole("button", { name: "Edit" }).click();
+  await refused("3h", () => visit.complete({}, "Show changes"));
+  await visit.close();
+});
+
+test("the form declares an ordered queue", async () => {
+  const visit = await open("#/queues");
+  await press(visit, "New queue");
+  await visit.page.getByLabel("Keep jobs in order").selectOption("for each topic");
+  await visit.complete({ Name: "steps", "Jobs are the messages on": "steps/+" }, "Save");
+  await visit.text("Saved steps.");
+  assert.equal((await read("queues/steps")).ordered, true);
+  await visit.close();
+});
+
+test("a new rule is saved again from its trial", async () => {
+  const visit = await open("#/sql");
+  await visit.page.getByLabel("Statement").fill(selectOf("again"));
+  await visit.submit("Save", { Name: "again" });
+  for (const condition of ["", "", " WHERE retain", " WHERE NOT retain"]) {
+    await dialogOf(visit).waitFor({ state: "hidden" });
+    await visit.page.getByLabel("Statement").fill(selectOf("again") + condition);
+    await visit.submit("Save");
+  }
+  await until(async () => (await stored("again")).fields.select.endsWith("NOT retain"), "the rule has changed");
+  await visit.close();
+});
+
+test("the trial of a deleted rule says that it is gone", async () => {
+  const visit = await open("#/sql?kind=connectors&name=gone");
+  await visit.text("There is no rule or check gone");
+  await visit.close();
+});
