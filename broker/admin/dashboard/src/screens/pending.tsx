@@ -1,25 +1,20 @@
 // The clients and the delaying rules whose queues hold a publish: their numbers, the first clients, and its withdrawal from all.
+import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import type { Pending, PendingClient } from "../lib/api_types";
+import type { PendingClient } from "../lib/api_types";
 import { count, moment, plural } from "../lib/format";
+import { countMessages, readTotals, withdrawFromAll, type Query } from "../lib/pending";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import { ConfirmButton } from "../ui/confirm";
-import { FormButton } from "../ui/form_dialog";
+import { FormButton, FormDialog } from "../ui/form_dialog";
 import { OwnTopic } from "../ui/own_names";
-import { Empty, Facts, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Check, Empty, Facts, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { ClientLink, Pages, Table, type Column } from "../ui/table";
 import { PublishForm } from "./publish_form";
 
 const PAGE = 50; // rows from each node
 const EVERY_MS = 3_000;
-
-interface Query {
-  id: string;
-  filter: string;
-  prefix: string;
-}
 
 const COLUMNS: Column<PendingClient>[] = [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
@@ -28,29 +23,6 @@ const COLUMNS: Column<PendingClient>[] = [
   { title: "Topic", class: "words", cell: (row) => <span class="mono"><OwnTopic name={row.topic} /></span> },
   { title: "Published", wide: true, class: "nowrap", cell: (row) => moment(row.received_at) },
 ];
-
-async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
-  const sum = { waiting: 0, offline: 0, delayed: 0, withdrawn: 0, unread: 0, silent: [] as string[], other: "" };
-  let cursor = "";
-  do {
-    const page = await read(cursor);
-    for (const figure of ["waiting", "offline", "withdrawn", "unread"] as const) sum[figure] += page[figure];
-    for (const messages of Object.values(page.delayed ?? {})) sum.delayed += messages;
-    sum.silent = [...new Set([...sum.silent, ...page.silent_nodes])];
-    sum.other = page.other_topic ?? sum.other;
-    cursor = page.next ?? "";
-  } while (cursor);
-  return sum;
-}
-
-async function withdrawFromAll(query: Query): Promise<string> {
-  const { withdrawn, waiting, delayed, unread, silent } =
-    await sumOfPages((cursor) => ask("DELETE pending", { parameters: { ...query, cursor } }));
-  const late = waiting > 0 ? ` It is too late for ${plural(waiting, "client")}: the message has been sent.` : "";
-  const due = delayed > 0 ? ` Already due in a rule: ${plural(delayed, "message")}. Try again to search the clients' queues.` : "";
-  const missed = unread > 0 || silent.length > 0 ? " Some queues could not be read: try again." : "";
-  return `Withdrew ${plural(withdrawn, "message")}.${late}${due}${missed}`;
-}
 
 // A page may be empty although more follow.
 async function readClients(query: Query, cursor: string, signal: AbortSignal) {
@@ -71,23 +43,43 @@ function Clients({ query }: { query: Query }) {
       {data.clients.length === 0
         ? <Empty>There are no more clients.</Empty>
         : <Table cards label="Clients" columns={COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />}
+      {data.clients.length > 0 && <p class="quiet">A row shows one message of its client. More may match.</p>}
       <Pages cursors={cursors} next={data.next} turn={setCursors} />
     </>
   );
 }
 
+function WithdrawForm({ query, close, done }: { query: Query; close: () => void; done: () => void }) {
+  const { data, error } = usePoll("count", (signal) => countMessages(query, signal), 0);
+  const [force, setForce] = useState(false);
+  const holders = [data?.waiting && plural(data.waiting, "client"), data?.delayed && "the rules that delay them"].filter(Boolean);
+  const title = data?.messages
+    ? `Withdraw ${data.exact ? "" : "at least "}${plural(data.messages, "message")} from ${holders.join(" and ")}?`
+    : "Withdraw from all?";
+  const submit = async () => {
+    const text = await withdrawFromAll(query, force);
+    done();
+    return text;
+  };
+  return (
+    <FormDialog title={title} action="Withdraw from all" danger waiting={!data && !error} submit={submit} close={close}>
+      {!data && !error && <p role="status">Counting the messages…</p>}
+      <Problem error={error} hint="The messages are not counted, and each client may have many." />
+      {data?.messages === 0 && <p>No such message waits now.</p>}
+      {data && !data.exact && <p>Not all queues were counted, so there may be many more.</p>}
+      <p>Messages that have been sent stay, and so does a retained copy. The others are lost. This cannot be undone.</p>
+      {!!data?.offline && <Check label="Also from offline clients that were sent it, and may have it" checked={force} onInput={setForce} />}
+    </FormDialog>
+  );
+}
+
 function Progress({ query }: { query: Query }) {
-  const { data, error, refresh } = usePoll("pending", (signal) =>
-    sumOfPages((cursor) => ask("GET pending", { parameters: { ...query, cursor, limit: 0 }, signal })), EVERY_MS);
+  const { data, error, refresh } = usePoll("pending", (signal) => readTotals(query, signal), EVERY_MS);
   if (!data) return error ? <Problem error={error} /> : <Loading />;
   const facts: [string, string][] = [
     ["Waits for", plural(data.waiting, "client")], ["Offline", count(data.offline)], ["Connected", count(data.waiting - data.offline)],
   ];
-  const holders = [plural(data.waiting, "client")];
-  if (data.delayed > 0) {
-    facts.push(["Delayed in rules", plural(data.delayed, "message")]);
-    holders.push("the rules that delay it");
-  }
+  if (data.delayed > 0) facts.push(["Delayed in rules", plural(data.delayed, "message")]);
   const held = data.waiting + data.delayed > 0;
   return (
     <>
@@ -109,10 +101,9 @@ function Progress({ query }: { query: Query }) {
       {held && (
         <>
           <div class="panel"><Facts rows={facts} /></div>
-          <ConfirmButton
-            needs="DELETE pending" label="Withdraw from all" question={`Withdraw it from ${holders.join(" and ")}?`}
-            text="Clients that have not been sent it will not get it. A retained copy stays. This cannot be undone."
-            act={() => withdrawFromAll(query)} done={refresh}
+          <FormButton
+            needs="DELETE pending" label="Withdraw from all" danger
+            form={(close) => <WithdrawForm query={query} close={close} done={refresh} />}
           />
           {data.waiting > 0 && <Clients query={query} />}
         </>

@@ -10,12 +10,13 @@ interface FormProps {
   title: string;
   action: string; // on the button that submits
   danger?: boolean;
+  waiting?: boolean; // for what the operator must read first
   submit: () => Promise<string | null>; // returns what was done, in words; null keeps the dialog open
   close: () => void;
   children: ComponentChildren;
 }
 
-export function FormDialog({ title, action, danger, submit, close, children }: FormProps) {
+export function FormDialog({ title, action, danger, waiting, submit, close, children }: FormProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
@@ -43,7 +44,9 @@ export function FormDialog({ title, action, danger, submit, close, children }: F
         <Problem error={error} />
         <div class="row row-end">
           <button type="button" class="button" onClick={() => dialog.current?.close()}>Cancel</button>
-          <button type="submit" class={danger ? "button button-danger-full" : "button button-full"} disabled={busy}>{action}</button>
+          <button type="submit" class={danger ? "button button-danger-full" : "button button-full"} disabled={busy || waiting}>
+            {action}
+          </button>
         </div>
       </form>
     </dialog>

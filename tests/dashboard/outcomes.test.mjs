@@ -1,0 +1,51 @@
+// What the screens say about withdrawals, bans and publishes is what happens. Against a real node.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "./browser.mjs";
+import { looksRight, oneNode, press } from "./one_node.mjs";
+
+const { broker, call, device, open, publish, read } = oneNode();
+
+const sleeper = async (clientId, filter) => (await device(clientId, filter)).endAsync();
+const queued = async (clientId) => (await read(`clients/${clientId}/queue?limit=1`)).total;
+const banOf = async (clientId) => (await read("bans")).bans.find((ban) => ban.client_id === clientId);
+
+test("the question before a withdrawal counts the messages", async () => {
+  await sleeper("hoarder", "hoard/#");
+  for (let number = 0; number < 130; number += 1) await publish(`hoard/old/${number}`);
+  await publish("hoard/new");
+  const visit = await open("#/pending?filter=hoard/old/%23");
+  await press(visit, "Withdraw from all");
+  await visit.text("Withdraw 130 messages from 1 client?");
+  await looksRight(visit, "withdraw");
+  await visit.complete({}, "Withdraw from all");
+  await visit.text("Withdrew 130 messages.");
+  assert.equal(await queued("hoarder"), 1);
+  await visit.close();
+});
+
+test("for a large fleet the question gives a lower bound, and says so", async () => {
+  await Promise.all(Array.from({ length: 110 }, (_, number) => sleeper(`herd-${number}`, "herd/cmd")));
+  for (const id of ["one", "one", "other"]) await publish("herd/cmd", "x", { id });
+  const visit = await open("#/pending?id=one");
+  await press(visit, "Withdraw from all");
+  await visit.text(/Withdraw at least 2[01]\d messages from 110 clients\?/);
+  await visit.complete({}, "Withdraw from all");
+  await visit.text("Withdrew 220 messages.");
+  await visit.close();
+});
+
+test("a withdrawal can include an offline client that was sent the message", async () => {
+  let got = false;
+  const mute = await device("mute", "mute/cmd", { customHandleAcks: () => (got = true) });
+  await publish("mute/cmd", "x", { id: "unanswered" });
+  await until(() => got, "the command is sent");
+  mute.end(true);
+  const visit = await open("#/pending?id=unanswered");
+  await visit.text(/Offline\s*1/);
+  await press(visit, "Withdraw from all");
+  await visit.page.getByLabel("Also from offline clients").check();
+  await visit.complete({}, "Withdraw from all");
+  await visit.text("Withdrew 1 message.");
+  await visit.close();
+});
