@@ -49,3 +49,16 @@ test("a withdrawal can include an offline client that was sent the message", asy
   await visit.text("Withdrew 1 message.");
   await visit.close();
 });
+
+test("a second ban asks before it shortens the first, and keeps its note", async () => {
+  await call("POST", "bans", { client_id: "thief", note: "stolen" });
+  const visit = await open("#/bans");
+  await visit.submit("Add a ban", { "Client id": "thief" }, "Ban");
+  await visit.text("thief is banned already, until it is lifted");
+  assert.equal((await banOf("thief")).until, null);
+  await looksRight(visit, "second-ban");
+  await visit.complete({}, "Replace the ban");
+  await until(async () => (await banOf("thief")).until, "the ban is shorter");
+  assert.equal((await banOf("thief")).note, "stolen");
+  await visit.close();
+});

@@ -23,8 +23,18 @@ const DURATIONS: [string, string][] = [
 
 const kindOf = (ban: Ban): Kind => (ban.client_id !== null ? "client_id" : ban.user_name !== null ? "user_name" : "address");
 const nameOf = (ban: Ban) => ban[kindOf(ban)] ?? "";
+const untilOf = (ban: Ban) => (ban.until ? moment(ban.until) : "it is lifted");
 const targetOf = (kind: Kind, name: string): Pick<NewBan, Kind> => ({ [kind]: name });
 const ownNameOf = (ban: Ban, tenant: TenantScope) => (ban.client_id ? tenant.ownId(ban.client_id) : tenant.ownUser(nameOf(ban)));
+
+// The node lists a single address without the length of its prefix.
+const comparable = (kind: Kind, name: string) => (kind === "address" ? name.toLowerCase().replace(/^([\d.]+)\/32$|\/128$/, "$1") : name);
+
+// A new ban replaces the operators' ban of the same name.
+async function findReplaced(kind: Kind, name: string): Promise<Ban | undefined> {
+  const { bans } = await ask("GET bans", {});
+  return bans.find((ban) => ban.source === "operator" && comparable(kind, ban[kind] ?? "") === comparable(kind, name));
+}
 
 function BanForm({ clientId, close, done }: { clientId: string; close: () => void; done?: () => void }) {
   const tenant = useTenant();
@@ -33,14 +43,24 @@ function BanForm({ clientId, close, done }: { clientId: string; close: () => voi
   const [seconds, setSeconds] = useState("3600");
   const [note, setNote] = useState("");
   const kinds = KIND_OPTIONS.filter(([each]) => !tenant.name || each !== "address");
+  const [warning, setWarning] = useState<{ about: string; ban: Ban }>();
+  const about = JSON.stringify([kind, name, seconds, note]);
+  const warned = warning?.about === about ? warning.ban : undefined;
   const submit = async () => {
     const whole = kind === "client_id" ? tenant.wholeId(name) : tenant.wholeUser(name);
-    await ask("POST bans", { body: { ...targetOf(kind, whole), note, seconds: seconds ? Number(seconds) : undefined } });
+    const old = await findReplaced(kind, whole);
+    const shortens = old && seconds !== "" && (!old.until || Date.parse(old.until) > Date.now() + Number(seconds) * 1000);
+    const rewrites = old?.note && note && note !== old.note;
+    if (old && (shortens || rewrites) && !warned) {
+      setWarning({ about, ban: old });
+      return null;
+    }
+    await ask("POST bans", { body: { ...targetOf(kind, whole), note: note || old?.note, seconds: seconds ? Number(seconds) : undefined } });
     done?.();
     return `${name} is banned.`;
   };
   return (
-    <FormDialog title="Ban a client" action="Ban" submit={submit} close={close}>
+    <FormDialog title="Ban a client" action={warned ? "Replace the ban" : "Ban"} danger={!!warned} submit={submit} close={close}>
       <p class="quiet">Clients that match are disconnected on all nodes, and refused until the ban ends.</p>
       <Choice id="ban-kind" label="Ban by" value={kind} onInput={setKind} options={kinds} />
       <Field
@@ -49,6 +69,12 @@ function BanForm({ clientId, close, done }: { clientId: string; close: () => voi
       />
       <Choice id="ban-seconds" label="Duration" value={seconds} onInput={setSeconds} options={DURATIONS} />
       <Field id="ban-note" label="Note" value={note} onInput={setNote} />
+      {warned && (
+        <div class="notice notice-warn" role="alert">
+          {name} is banned already, until {untilOf(warned)}{warned.note && `, with the note “${warned.note}”`}.
+          The new ban replaces its duration{note && " and its note"}.
+        </div>
+      )}
     </FormDialog>
   );
 }
@@ -88,7 +114,7 @@ export function BanOrLift({ clientId, username }: { clientId: string; username?:
 const columnsOf = (tenant: TenantScope): Column<Ban>[] => [
   { title: "Banned", head: true, class: "mono", cell: (ban) => ownNameOf(ban, tenant) },
   { title: "Kind", class: "nowrap", cell: (ban) => KINDS[kindOf(ban)] },
-  { title: "Until", cell: (ban) => (ban.until ? moment(ban.until) : "it is lifted") },
+  { title: "Until", cell: untilOf },
   { title: "Source", wide: true, cell: (ban) => <>{ban.source}<Below>{ban.node && `only on ${ban.node}`}</Below></> },
   { title: "Note", wide: true, class: "words", cell: (ban) => ban.note || "–" },
 ];
