@@ -62,3 +62,22 @@ test("a second ban asks before it shortens the first, and keeps its note", async
   assert.equal((await banOf("thief")).note, "stolen");
   await visit.close();
 });
+
+test("blanks around a pasted name are dropped, and those inside it stay", async () => {
+  const sensor = await device("sensor 21");
+  await sleeper("dozer", "doze/cmd");
+  const visit = await open("#/explain");
+  await visit.page.getByLabel("Topic").fill(" doze/cmd");
+  await visit.page.getByLabel("Client id").pressSequentially("sensor 21 ");
+  await visit.page.getByLabel("Payload").fill(" x ");
+  await press(visit, "Explain");
+  await visit.page.getByRole("link", { name: "dozer" }).waitFor();
+  assert.match(visit.page.url(), /client=sensor\+21&.*payload=\+x\+$/);
+  await visit.go("#/bans", "Bans");
+  await visit.submit("Add a ban", { "Client id": "sensor 21 " }, "Ban");
+  await until(() => !sensor.connected, "the client is disconnected");
+  await visit.go("#/pending", "Pending messages");
+  await visit.submit("Send a command", { Topic: "doze/cmd ", "Id, to follow": "cfg-7 " }, "Send");
+  await visit.text(/Waits for\s*1 client/);
+  await visit.close();
+});

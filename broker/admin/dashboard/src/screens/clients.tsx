@@ -88,9 +88,8 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
   const filters = useSettled(JSON.stringify(route.query));
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1] ?? "";
-  const { search: typed, order, prefix: begins, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
+  const { search, order, prefix: begins, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
   const prefix = tenant.wholeId(begins) || tenant.idPrefix;
-  const search = typed?.trim();
   const parameters = {
     search, prefix, username: tenant.wholeUser(username), listener, node, limit: PAGE, cursor,
     order: optionOf(ORDERS, order) || undefined, connected: connected ? connected === "true" : undefined,

@@ -8,7 +8,7 @@ export function ConfigScreen({ route }: { route: Route }) {
   const { data, error } = usePoll("config", (signal) => ask("GET config", { signal }), 10_000);
   const { key = "", source = "" } = route.query;
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
-  const rows = data?.values.filter((row) => row.key.includes(key.trim().toLowerCase()) && (source === "" || row.source !== "default"));
+  const rows = data?.values.filter((row) => row.key.includes(key.toLowerCase()) && (source === "" || row.source !== "default"));
   return (
     <>
       <Title>Configuration</Title>

@@ -150,7 +150,7 @@ export function ExplainScreen({ route }: { route: Route }) {
         <Field id="topic" label="Topic" value={topic} onInput={setTopic} mono required placeholder="plant/3/temperature" />
         <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />
         <Field id="username" label="As user (optional)" value={username} onInput={setUsername} />
-        <Field id="payload" label="Payload (optional)" value={payload} onInput={setPayload} mono />
+        <Field id="payload" label="Payload (optional)" value={payload} onInput={setPayload} mono verbatim />
         <button type="submit" class="button button-full">Explain</button>
       </form>
       <Problem error={refusal} />

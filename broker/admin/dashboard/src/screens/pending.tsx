@@ -116,7 +116,7 @@ export function PendingScreen({ route }: { route: Route }) {
   const tenant = useTenant();
   const { id = "", filter = "" } = route.query;
   const own = tenant.ownTopic(filter);
-  const query = { id: useSettled(id.trim()), filter: tenant.wholeFilter(useSettled(own)), prefix: tenant.idPrefix };
+  const query = { id: useSettled(id), filter: tenant.wholeFilter(useSettled(own)), prefix: tenant.idPrefix };
   const form = (close: () => void) => <PublishForm command to="" close={close} sent={(sent) => replaceQuery(route, { id: sent })} />;
   return (
     <>

@@ -70,7 +70,7 @@ export function ProblemTable({ clients }: { clients: ClientProblems[] }) {
 
 export function ProblemsScreen({ route }: { route: Route }) {
   const { search = "", kind = "" } = route.query;
-  const { data, error } = useProblems({ search: useSettled(search.trim()), kind: optionOf([...PROBLEM_KINDS], kind) });
+  const { data, error } = useProblems({ search: useSettled(search), kind: optionOf([...PROBLEM_KINDS], kind) });
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   return (
     <>

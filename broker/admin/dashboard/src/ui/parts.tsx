@@ -1,5 +1,6 @@
 // The small parts that all screens are made of.
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { explainError } from "../lib/api";
 
 export function Title({ children, aside }: { children: ComponentChildren; aside?: ComponentChildren }) {
@@ -72,14 +73,23 @@ interface FieldProps {
   autocomplete?: string;
 }
 
-export function Field({ label, value, onInput, type = "text", placeholder, id, mono, required, autocomplete = "off" }: FieldProps) {
+// Reports its text without the blanks around it, which a paste often brings. It shows them, so that a blank inside a name can be typed.
+// A value that is not edited stays exact. So do passwords, and the text of a `verbatim` field.
+export function Field(props: FieldProps & { verbatim?: boolean }) {
+  const { label, value, onInput, type = "text", placeholder, id, mono, required, autocomplete = "off", verbatim } = props;
+  const [typed, setTyped] = useState(value);
+  const meant = (text: string) => (verbatim || type === "password" ? text : text.trim());
+  const input = (text: string) => {
+    setTyped(text);
+    onInput(meant(text));
+  };
   return (
     <div class="field">
       <label for={id}>{label}</label>
       <input
-        id={id} type={type as "text"} value={value} placeholder={placeholder} class={mono ? "mono" : ""} required={required}
-        autocomplete={autocomplete} spellcheck={false} autocapitalize="off"
-        onInput={(event) => onInput(event.currentTarget.value)}
+        id={id} type={type as "text"} value={meant(typed) === value ? typed : value} placeholder={placeholder} class={mono ? "mono" : ""}
+        required={required} pattern={required && meant(" ") === "" ? "\\s*\\S[^]*" : "[^]*"}
+        autocomplete={autocomplete} spellcheck={false} autocapitalize="off" onInput={(event) => input(event.currentTarget.value)}
       />
     </div>
   );

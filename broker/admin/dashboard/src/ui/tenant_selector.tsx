@@ -33,8 +33,7 @@ function hashWith(route: Route, tenant: string): string {
 
 function Picker({ route, close }: { route: Route; close: () => void }) {
   const mayList = useAllowed("GET tenants");
-  const [typed, setTyped] = useState("");
-  const name = typed.trim();
+  const [name, setName] = useState("");
   const prefix = useSettled(name);
   const { data, error } = usePoll(`offered ${prefix}`, async (signal) =>
     (mayList ? listTenants({ prefix, limit: OFFERED }, signal) : null), 0);
@@ -47,7 +46,7 @@ function Picker({ route, close }: { route: Route; close: () => void }) {
   };
   return (
     <FormDialog title="Select a tenant" action="Select" submit={submit} close={close}>
-      <Field id="select-tenant" label={mayList ? "Name begins with" : "Name"} value={typed} onInput={setTyped} mono required />
+      <Field id="select-tenant" label={mayList ? "Name begins with" : "Name"} value={name} onInput={setName} mono required />
       <Problem error={error} />
       <ul class="choices" aria-label="Choices">
         <li><a href={hashWith(route, "")} onClick={close}>Whole cluster</a></li>
