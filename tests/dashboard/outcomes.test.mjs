@@ -81,3 +81,55 @@ test("blanks around a pasted name are dropped, and those inside it stay", async 
   await visit.text(/Waits for\s*1 client/);
   await visit.close();
 });
+
+test("a QoS 0 command says that an offline device does not get it", async () => {
+  await sleeper("napper", "napper/cmd");
+  const visit = await open("#/clients/napper");
+  await press(visit, "Send a command");
+  await visit.page.getByRole("dialog").getByLabel("QoS").selectOption("0");
+  await visit.complete({}, "Send");
+  await visit.text("1 subscriber does not get it");
+  assert.equal(await queued("napper"), 0);
+  await visit.close();
+});
+
+test("Try topics does not call a forbidden QoS 0 publish sent", async () => {
+  const visit = await open("#/topics");
+  visit.allow(`127.0.0.1:${broker.port(1)}`);
+  await until(async () => (await visit.page.getByLabel("WebSocket address").inputValue()).includes(broker.port(1)), "the listener shows");
+  await press(visit, "Connect");
+  const form = visit.page.getByRole("form", { name: "Publish" });
+  await form.getByLabel("QoS").selectOption("0");
+  for (const [topic, outcome] of [["$SYS/mine", "Not published:"], ["mine", "The broker does not confirm QoS 0"]]) {
+    await form.getByLabel("Topic").fill(topic);
+    await press(visit, "Publish");
+    await visit.text(outcome);
+  }
+  await visit.close();
+});
+
+test("a command whose answer is lost may have been sent", async () => {
+  await sleeper("once", "once/cmd");
+  const visit = await open("#/clients/once");
+  visit.expect(/ERR_/);
+  await visit.page.route("**/api/v1/publish", async (route) => {
+    await route.fetch();
+    await route.abort();
+  });
+  await visit.submit("Send a command", {}, "Send");
+  await visit.text("The message may have been sent");
+  await visit.page.getByRole("button", { name: "Send again" }).waitFor();
+  assert.equal(await queued("once"), 1);
+  await looksRight(visit, "lost-answer");
+  await visit.close();
+});
+
+test("an empty retained publish says that it has deleted the value", async () => {
+  await publish("lamp/state", "on", { retain: true });
+  const visit = await open("#/retained");
+  await press(visit, "lamp/state");
+  await visit.submit("Publish");
+  await visit.text("The retained message of lamp/state is deleted");
+  assert.deepEqual((await read("retained?filter=lamp/state")).messages, []);
+  await visit.close();
+});

@@ -96,7 +96,7 @@ test("a role is shown only the buttons and screens that it may use", async () =>
     const visit = await open("#/retained");
     await visit.page.getByRole("button", { name: "plant/2/name" }).click();
     await visit.text("Expires");
-    assert.deepEqual(await visit.buttons(), rank > 0 ? ["Download", "Delete"] : ["Download"], role);
+    assert.deepEqual(await visit.buttons(), rank > 0 ? ["Publish", "Download", "Delete"] : ["Download"], role);
     for (const [hash, content, ...buttons] of screens) {
       await visit.go(hash);
       await visit.text(content);

@@ -15,6 +15,12 @@ export class ApiError extends Error {
   }
 }
 
+// The request may have been carried out: there is no answer, only that of a proxy, or the node says so.
+export function isUnconfirmed(error: unknown): boolean {
+  if (!(error instanceof ApiError)) return false;
+  return error.body ? "unconfirmed" in error.body && error.body.unconfirmed === true : error.status === 0 || error.status >= 500;
+}
+
 // revision: the change is refused if the object has another one by now. 0: it must be new. "*": it must exist.
 type Options = { signal?: AbortSignal; revision?: number | "*" };
 
@@ -89,6 +95,7 @@ async function send<R extends ApiRequest>(request: R, options: Sending, shown: s
   timeout.addEventListener("abort", abort);
   options.signal?.addEventListener("abort", abort);
   let response: Response;
+  let text = "";
   try {
     response = await fetch(pathOf(path, options.parameters ?? {}), {
       method,
@@ -98,11 +105,13 @@ async function send<R extends ApiRequest>(request: R, options: Sending, shown: s
       cache: "no-store",
       credentials: "omit",
     });
+    if (response.ok) text = await response.text();
   } catch {
     if (options.signal?.aborted) throw new ApiError(0, "given up");
-    throw new ApiError(0, "the node does not answer");
+    const changes = method !== "GET" && !request.endsWith("/try");
+    throw new ApiError(0, `the node does not answer${changes ? "; it may have made the change, so look before you repeat it" : ""}`);
   }
-  if (response.ok) return JSON.parse((await response.text()) || "{}");
+  if (response.ok) return JSON.parse(text || "{}");
   const error = await errorOf(response);
   if (options.signal?.aborted) throw new ApiError(0, "given up");
   throw error;

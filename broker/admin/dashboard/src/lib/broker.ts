@@ -78,6 +78,10 @@ export class TryClient {
     return made;
   }
 
+  get id(): string {
+    return this.client.options.clientId ?? "";
+  }
+
   async subscribe(filter: string, qos: 0 | 1 | 2): Promise<void> {
     await this.client.subscribeAsync(filter, { qos });
   }

@@ -1,6 +1,8 @@
 // Publishes a message. With an id, the screen Pending can follow it.
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api";
+import { ask, isUnconfirmed } from "../lib/api";
+import { plural } from "../lib/format";
+import { countReceivers } from "../lib/receivers";
 import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field, TextArea } from "../ui/parts";
@@ -11,32 +13,53 @@ const EXPIRIES: [string, string][] = [["", "never"], ["60", "a minute"], ["3600"
 
 const randomId = () => [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 
+// The answer to a publish does not say who misses a QoS 0 message. Empty: nobody does.
+async function describeMissed(topic: string): Promise<string> {
+  const answer = await ask("GET explain", { parameters: { topic, qos: 0 } }).catch(() => null);
+  const missed = countReceivers(answer?.receivers ?? []).drop;
+  const complete = answer && !answer.truncated && answer.silent_nodes.length === 0;
+  if (missed === 0) return complete ? "" : "Offline clients may not get it.";
+  const who = `${complete ? "" : "At least "}${plural(missed, "subscriber does", "subscribers do")}`;
+  return `${who} not get it. Use QoS 1 to reach offline clients.`;
+}
+
 interface Props {
   to: string;
   close: () => void;
   command?: boolean; // it gets an id, unless the operator removes that
+  retained?: boolean; // Retain is checked at first
   sent?: (id: string) => void;
 }
 
-export function PublishForm({ to, close, command, sent }: Props) {
+export function PublishForm({ to, close, command, retained = false, sent }: Props) {
   const tenant = useTenant();
   const [topic, setTopic] = useState(to);
   const [payload, setPayload] = useState("");
   const [qos, setQos] = useState<keyof typeof LEVELS>("1");
-  const [retain, setRetain] = useState(false);
+  const [retain, setRetain] = useState(retained);
   const [expiry, setExpiry] = useState("");
   const [id, setId] = useState(command ? randomId : "");
+  const [unconfirmed, setUnconfirmed] = useState(false);
   const submit = async () => {
     const refusal = tenant.topicError(topic);
     if (refusal) throw refusal;
     const optional = { id: id || undefined, expiry_seconds: Number(expiry) || undefined };
-    const answer = await ask("POST publish", { body: { topic: tenant.wholeTopic(topic), payload, qos: LEVELS[qos], retain, ...optional } });
+    const body = { topic: tenant.wholeTopic(topic), payload, qos: LEVELS[qos], retain, ...optional };
+    const missed = qos === "0" ? await describeMissed(body.topic) : "";
+    const answer = await ask("POST publish", { body }).catch((error: unknown) => {
+      if (!isUnconfirmed(error)) throw error;
+      setUnconfirmed(true);
+      const look = id ? `Look for the id ${id} under Pending. ` : "";
+      throw new Error(`The message may have been sent, but the node has not confirmed it. ${look}A second one may arrive as a duplicate.`);
+    });
     sent?.(id);
+    if (retain && payload === "") return `The retained message of ${topic} is deleted, because the payload is empty.`;
+    if (missed) return `Sent to ${topic} with QoS 0. ${missed}`;
     return `Published to ${topic}${answer.no_subscriber ? "; no subscription matches" : ""}.`;
   };
   const [title, action] = command ? ["Send a command", "Send"] : ["Publish a message", "Publish"];
   return (
-    <FormDialog title={title} action={action} submit={submit} close={close}>
+    <FormDialog title={title} action={unconfirmed ? `${action} again` : action} submit={submit} close={close}>
       <Field id="pub-topic" label="Topic" value={topic} onInput={setTopic} mono required />
       <TextArea id="pub-payload" label="Payload" value={payload} onInput={setPayload} />
       <div class="row">
@@ -45,6 +68,7 @@ export function PublishForm({ to, close, command, sent }: Props) {
       </div>
       <Field id="pub-id" label="Id, to follow it under Pending (optional)" value={id} onInput={setId} mono />
       <Check label="Retain" checked={retain} onInput={setRetain} />
+      {retain && payload === "" && <p class="small">An empty payload deletes the topic's retained message.</p>}
     </FormDialog>
   );
 }

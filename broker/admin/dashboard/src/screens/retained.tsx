@@ -8,9 +8,11 @@ import { replaceQuery, type Route } from "../lib/route";
 import { filled, type Filled, type MessageSource } from "../lib/stored_messages";
 import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import { ConfirmButton } from "../ui/confirm";
+import { FormButton } from "../ui/form_dialog";
 import { Facts, Scroll, Segments, Title } from "../ui/parts";
 import { StoredMessages, StoredPayload } from "../ui/stored_messages";
 import { TopicPanel, TopicTree } from "../ui/topic_tree";
+import { PublishForm } from "./publish_form";
 
 const PAGE = 500;
 const NO_MATCH = "No retained message matches.";
@@ -113,9 +115,10 @@ export function RetainedScreen({ route }: { route: Route }) {
       </div>
     );
   };
+  const form = (close: () => void) => <PublishForm retained to={picked ?? ""} close={close} />;
   return (
     <>
-      <Title>Retained messages</Title>
+      <Title aside={<FormButton needs="POST publish" label="Publish" primary form={form} />}>Retained messages</Title>
       <StoredMessages label="Retained messages" source={sourceOf(tenant)} limit={PAGE} empty={NO_MATCH} noMatch={NO_MATCH} controls={views}>
         {show}
       </StoredMessages>

@@ -1,5 +1,6 @@
 // An MQTT client in the page: subscribe, publish, look.
 import { useEffect, useRef, useState } from "preact/hooks";
+import { ask } from "../lib/api";
 import type { Overview } from "../lib/api_types";
 import { reachable, TryClient, type ConnectFields, type Incoming } from "../lib/broker";
 import { moment, plural } from "../lib/format";
@@ -94,6 +95,13 @@ function SubscribeForm({ client }: { client: TryClient }) {
   );
 }
 
+// The broker does not answer a QoS 0 publish, even if it refuses it. Throws if Explain knows that it does.
+async function checkAllowed(client: TryClient, topic: string, retain: boolean): Promise<void> {
+  const answer = await ask("GET explain", { parameters: { topic, client_id: client.id, retain, limit: 1 } }).catch(() => null);
+  const { connected, allowed, why: cause, rule } = answer?.publisher ?? {};
+  if (connected && allowed === false) throw new Error(`this client may not publish to ${topic} (${cause ?? rule})`);
+}
+
 function PublishForm({ client }: { client: TryClient }) {
   const [topic, setTopic] = useState("");
   const [payload, setPayload] = useState("");
@@ -103,7 +111,9 @@ function PublishForm({ client }: { client: TryClient }) {
     event.preventDefault();
     try {
       await client.publish(topic, payload, Number(qos) as Qos, retain);
-      tell(qos === "0" ? `Sent to ${topic}.` : `Published to ${topic}, acknowledged.`);
+      if (qos === "0") await checkAllowed(client, topic, retain);
+      const deletes = retain && payload === "" ? " An empty payload deletes the retained message." : "";
+      tell((qos === "0" ? `Sent to ${topic}. The broker does not confirm QoS 0.` : `Published to ${topic}, acknowledged.`) + deletes);
     } catch (error) {
       complain(`Not published: ${why(error)}.`);
     }
