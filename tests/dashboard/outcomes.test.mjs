@@ -133,3 +133,31 @@ test("an empty retained publish says that it has deleted the value", async () =>
   assert.deepEqual((await read("retained?filter=lamp/state")).messages, []);
   await visit.close();
 });
+
+test("Explain knows of bans, and counts a group as one receiver", async () => {
+  for (const number of [1, 2, 3]) await device(`worker-${number}`, "$share/crew/work/+");
+  await call("POST", "bans", { client_id: "outlaw" });
+  const visit = await open("#/explain?topic=work/1");
+  await visit.text("1 client would be sent it, 0 would find it in their queue, 0 would not get it.");
+  for (const action of ["publish", "subscribe"]) {
+    await visit.go(`#/explain?topic=work/1&client=outlaw&action=${action}`);
+    await visit.text(`outlaw is banned, so it cannot connect or ${action}.`);
+    assert.equal(await visit.page.getByText(`may ${action} here`).count(), 0);
+    await looksRight(visit, `explain-banned-${action}`);
+  }
+  await visit.close();
+});
+
+test("a ban that was lifted is no longer a problem", async () => {
+  await call("POST", "bans", { client_id: "pardoned" });
+  await assert.rejects(device("pardoned"));
+  const visit = await open("#/clients/pardoned");
+  visit.expect(/404/);
+  const banner = visit.page.getByRole("list", { name: "What is wrong" });
+  await banner.getByText("banned").waitFor();
+  await visit.submit("Lift ban");
+  await banner.waitFor({ state: "hidden" });
+  await visit.go("#/problems?search=pardoned", "Problems");
+  await visit.text("No problem matches.");
+  await visit.close();
+});

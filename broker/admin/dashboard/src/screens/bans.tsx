@@ -2,9 +2,9 @@
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Ban, NewBan } from "../lib/api_types";
+import { banOfClient, useBans } from "../lib/bans";
 import { useAllowed } from "../lib/caller";
 import { count, moment } from "../lib/format";
-import { usePoll } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import { ConfirmButton } from "../ui/confirm";
@@ -100,13 +100,11 @@ function Lift({ ban, done, label }: { ban: Ban; done: () => void; label?: string
   );
 }
 
-const useBans = () => usePoll("bans", (signal) => ask("GET bans", { signal }), 2_000);
-
 // For a client's page: lifts the ban of its id or user if there is one, and else bans it.
 export function BanOrLift({ clientId, username }: { clientId: string; username?: string | null }) {
   const { data, error, refresh } = useBans();
   if (!data && !error) return null;
-  const ban = data?.bans.find((each) => each.client_id === clientId || (username && each.user_name === username));
+  const ban = banOfClient(data, clientId, username);
   if (!ban) return <BanButton label="Ban" clientId={clientId} done={refresh} />;
   return <Lift ban={ban} done={refresh} label={ban.client_id ? "Lift ban" : "Lift ban of its user"} />;
 }

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { ask, bodyOfError } from "../lib/api";
 import type { ClientDetail, LastSeen, MissingClient, Problem as ClientProblem, Subscription } from "../lib/api_types";
+import { isByBan, useBans, withoutLifted } from "../lib/bans";
 import { useAllowed } from "../lib/caller";
 import { commandTopic } from "../lib/device_topics";
 import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
@@ -196,7 +197,9 @@ async function readClient(id: string, signal: AbortSignal): Promise<Reading> {
   }
 }
 
-function Summary({ id, reading: { client, username, last_seen, problems = [], silent_nodes } }: { id: string; reading: Reading }) {
+function Summary({ id, reading }: { id: string; reading: Reading }) {
+  const { client, username, last_seen, problems: remembered = [], silent_nodes } = reading;
+  const problems = withoutLifted(remembered, useBans(remembered.some(isByBan)).data, id, username ?? last_seen?.username);
   if (problems.length > 0) return <ProblemSentences id={id} username={username} problems={problems} />;
   if (silent_nodes?.length) return null;
   if (client?.connected && !client.messages_in && !client.messages_out) {

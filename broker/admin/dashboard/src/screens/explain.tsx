@@ -2,9 +2,11 @@
 import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import type { Explanation, Publisher, Receiver } from "../lib/api_types";
+import type { Ban, Explanation, Publisher, Receiver } from "../lib/api_types";
+import { banOfClient, useBans, withoutLifted } from "../lib/bans";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
+import { countReceivers } from "../lib/receivers";
 import { hashOf, type Route } from "../lib/route";
 import { tenantOfId, TenantScope, useTenant, WHOLE_CLUSTER } from "../lib/tenant_scope";
 import { findTenant } from "../lib/tenants";
@@ -53,13 +55,15 @@ function SubscriberVerdict({ subscriber }: { subscriber: Publisher }) {
 
 function Verdict({ answer, retain }: { answer: Explanation; retain: boolean }) {
   const tenant = useTenant();
-  const counts = ["deliver", "queue", "drop"].map((would) => answer.receivers.filter((each) => each.would === would).length);
+  const { deliver, queue, drop } = countReceivers(answer.receivers);
   const stuck = answer.receivers.filter(({ connector }) => connector && (connector.state !== "running" || connector.dead_letters > 0));
-  const doubtful = answer.publisher?.allowed === null || stuck.length > 0 || (counts[2] ?? 0) > 0;
+  const doubtful = answer.publisher?.allowed === null || stuck.length > 0 || drop > 0;
   return (
     <div class={`notice notice-${answer.publisher?.allowed === false ? "bad" : doubtful ? "warn" : "good"}`} role="status">
       {answer.publisher && permissionText(answer.publisher, retain ? "publish a retained message" : "publish", tenant)}
-      {`${plural(counts[0] ?? 0, "client")} would be sent it, ${counts[1]} would find it in their queue, ${counts[2]} would not get it. `}
+      {`${plural(deliver, "client")} would be sent it, ${queue} would find it in their queue, ${drop} would not get it. `}
+      {answer.receivers.some((each) => each.share) && "A shared group counts as one client, because one member gets the message. "}
+      {answer.truncated && "There are more receivers than these. "}
       {answer.format && `Its payload has the format ${answer.format}. `}
       {answer.stamps && `The broker stamps it with ${answer.stamps.join(", ")}. `}
       {answer.retained ? "The topic has a retained message." : "The topic has no retained message."}
@@ -92,12 +96,29 @@ function TenantHint({ query }: { query: Route["query"] }) {
   );
 }
 
+// The node's explanation judges only the access rules.
+function Banned({ ban, action }: { ban: Ban; action: string }) {
+  const tenant = useTenant();
+  const name = ban.client_id ? tenant.ownId(ban.client_id) : tenant.ownUser(ban.user_name ?? "");
+  return (
+    <div class="notice notice-bad" role="status">
+      {!ban.client_id && "The user "}{name} is banned{ban.node && ` on ${ban.node}`}, so it cannot connect or {action}
+      {ban.node && " there"}. <a href={hashOf("bans", null, { text: name })}>Show the ban</a>
+    </div>
+  );
+}
+
 function Result({ query: { topic = "", client, username, action, payload } }: { query: Route["query"] }) {
   const flag = (name: string) => action === name || undefined;
   const parameters = { topic, client_id: client, username, payload, subscribe: flag("subscribe"), retain: flag("retain") };
   const { data, error } = usePoll("explain", (signal) => ask("GET explain", { parameters, signal }), 2_000);
+  const bans = useBans(Boolean(client || username)).data;
   if (error) return <Problem error={error} />;
   if (!data) return <Loading />;
+  const user = username || (data.publisher ?? data.subscriber)?.username;
+  const ban = banOfClient(bans, client ?? "", user);
+  if (ban) return <Banned ban={ban} action={data.publisher ? "publish" : "subscribe"} />;
+  const problems = withoutLifted(data.problems ?? [], bans, client ?? "", user);
   const keyOf = (row: Receiver) => `${row.client_id} ${row.node} ${row.share} ${row.filter}`;
   return (
     <>
@@ -112,10 +133,10 @@ function Result({ query: { topic = "", client, username, action, payload } }: { 
             : <Table cards label="Receivers" columns={COLUMNS} rows={data.receivers} keyOf={keyOf} />}
         </>
       )}
-      {client && data.problems?.length ? (
+      {client && problems.length > 0 ? (
         <>
           <h2>Recent problems of <ClientLink id={client} /></h2>
-          <ProblemSentences id={client} username={username} problems={data.problems} />
+          <ProblemSentences id={client} username={username} problems={problems} />
         </>
       ) : null}
     </>

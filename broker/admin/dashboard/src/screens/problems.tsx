@@ -1,6 +1,7 @@
 // What is wrong with clients: the list of the whole cluster, and the sentences about one client.
 import { ask } from "../lib/api";
 import type { ClientProblems, Problem as ClientProblem } from "../lib/api_types";
+import { isByBan, useBans, withoutLifted } from "../lib/bans";
 import { count, moment, plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { PROBLEM_KINDS } from "../lib/reasons";
@@ -15,7 +16,13 @@ const kindOf = (problem: ClientProblem) => PROBLEM_KINDS.get(problem.kind) ?? pr
 
 export function useProblems(filters: { search?: string; kind?: ClientProblem["kind"]; limit?: number }) {
   const parameters = { tenant: useTenant().name, limit: SHOWN, ...filters };
-  return usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask("GET problems", { parameters, signal }), 5_000);
+  const { data, error } = usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask("GET problems", { parameters, signal }), 5_000);
+  const bans = useBans(!!data?.clients.some((each) => each.problems.some(isByBan))).data;
+  if (!data) return { data, error };
+  const clients = data.clients
+    .map((each) => ({ ...each, problems: withoutLifted(each.problems, bans, each.client_id, each.username) }))
+    .filter((each) => each.problems.length > 0);
+  return { data: { ...data, clients, total: data.total - (data.clients.length - clients.length) }, error };
 }
 
 // Explain judges neither wills nor limits, so it could call such a request allowed.
