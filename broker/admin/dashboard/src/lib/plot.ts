@@ -4,6 +4,7 @@ import { asText, decodeBase64 } from "./payload";
 import { labelOf, metricsOf, type Birth } from "./sparkplug";
 
 const MAX_FIELDS = 100;
+const MIN_GAP_MS = 2_000; // less may be the network's delay
 const NUMBER = /^\s*([-+]?\d+(?:\.\d+)?(?:e[-+]?\d+)?)(?:\s*[°%]\D{0,3}| \D{1,8})?\s*$/i; // with or without a unit
 
 export interface Line {
@@ -44,6 +45,12 @@ export function linesOf(messages: ShownMessage[], birth?: Birth): Map<string, Li
     }
   }
   return lines;
+}
+
+// The distance of readings beyond which the device was silent: three times the usual one. times: the oldest first.
+export function gapOf(times: number[]): number {
+  const distances = times.slice(1).map((time, index) => time - (times[index] ?? 0)).sort((a, b) => a - b);
+  return Math.max(MIN_GAP_MS, 3 * (distances[Math.floor((distances.length - 1) / 2)] ?? 0));
 }
 
 // From the lowest value to the highest, so that small changes of a large value are visible.

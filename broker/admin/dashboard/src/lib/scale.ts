@@ -44,10 +44,12 @@ export function runs(values: (number | null)[], times: number[], span = LIVE_SPA
   return found;
 }
 
+const REACH = 0.04; // of the width: what a finger can aim at
+
 // The sample that is closest to a position, unless none is near it.
 export function nearest(times: number[], position: number, span = LIVE_SPAN): number | null {
   let best: number | null = null;
-  let distance = span.gapMs / span.ms;
+  let distance = Math.max(span.gapMs / span.ms, REACH);
   times.forEach((_, index) => {
     const away = Math.abs(positionOf(times, index, span) - position);
     if (away < distance) [best, distance] = [index, away];

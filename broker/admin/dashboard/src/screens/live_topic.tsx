@@ -6,7 +6,7 @@ import { useAllowed } from "../lib/caller";
 import { duration, moment, plural } from "../lib/format";
 import { MAX_MESSAGES, type LiveTopic, type ShownMessage } from "../lib/live";
 import { decodeBase64, preview, previewOf } from "../lib/payload";
-import { linesOf, rangeOf } from "../lib/plot";
+import { gapOf, linesOf, rangeOf } from "../lib/plot";
 import { hashOf } from "../lib/route";
 import type { Birth } from "../lib/sparkplug";
 import { useTenant } from "../lib/tenant_scope";
@@ -24,7 +24,7 @@ export function Plot({ messages, birth }: { messages: ShownMessage[]; birth?: Bi
   const shown = lines.find(([name]) => name === chosen) ?? lines[0];
   if (!shown) return null;
   const [field, { times, values }] = shown;
-  const span = { name: "", ms: Math.max(...times) - Math.min(...times) || 1, gapMs: Infinity };
+  const span = { name: "", ms: Math.max(...times) - Math.min(...times) || 1, gapMs: gapOf(times) };
   return (
     <>
       {lines.length > 1 && (

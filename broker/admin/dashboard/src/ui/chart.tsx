@@ -56,6 +56,10 @@ export function Chart({ title, series, format, times, base, span, range, clock }
     const box = (event.currentTarget as Element).getBoundingClientRect();
     setUnder(nearest(times, (event.clientX - box.left) / box.width, span));
   };
+  // A finger leaves when it is lifted, and only then uncovers the value.
+  const leave = (event: PointerEvent) => {
+    if (event.pointerType !== "touch") setUnder(null);
+  };
   const ago = Math.round(((times[last] ?? 0) - (times[index] ?? 0)) / 1000);
   const now = series.map((each) => `${each.name} ${format(each.values[last])}`).join(", ");
   const cursor = positionOf(times, index, span) * WIDTH;
@@ -75,7 +79,7 @@ export function Chart({ title, series, format, times, base, span, range, clock }
       <div class="plot">
         <svg
           viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" role="img" aria-label={`${title}: ${now}`}
-          onPointerMove={move} onPointerLeave={() => setUnder(null)}
+          onPointerDown={move} onPointerMove={move} onPointerLeave={leave}
         >
           {[0, 0.5, 1].map((part) => (
             <line key={part} class="grid" x1="0" x2={WIDTH} y1={TOP + (HEIGHT - TOP) * part} y2={TOP + (HEIGHT - TOP) * part} />
@@ -86,7 +90,7 @@ export function Chart({ title, series, format, times, base, span, range, clock }
                 {each.tone === 1 && points.length > 1 && (
                   <path class="area" d={`${path(points)}L${points[points.length - 1]?.[0]} ${HEIGHT}L${points[0]?.[0]} ${HEIGHT}Z`} />
                 )}
-                <path class="line" d={path(points)} />
+                <path class={points.length > 1 ? "line" : "line lone"} d={path(points)} />
               </g>
             )),
           )}
