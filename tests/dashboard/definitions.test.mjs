@@ -143,7 +143,7 @@ test("the editor names the line of a mistake, and applies what it has shown", as
   const visit = await Visit.open(browser, cluster.url, { hash: "#/definitions", viewport: LAPTOP });
   visit.expect(/400/);
   await visit.submit("Add definitions", { YAML: "stamps:\n  - name: who\n    topcs: [fleet/#]" }, "Show changes");
-  await visit.text("line:3");
+  await visit.text("Line 3, column");
   await visit.page.getByLabel("YAML").fill("stamps:\n  - name: who\n    topics: [fleet/#]");
   await press(visit, "Show changes");
   await visit.text("create stamps/who");

@@ -85,3 +85,20 @@ test("the trial of a deleted rule says that it is gone", async () => {
   await visit.text("There is no rule or check gone");
   await visit.close();
 });
+
+test("errors are sentences, and name a page instead of a command", async () => {
+  const visit = await open("#/sql");
+  visit.expect(/400|404|409/);
+  await visit.page.getByLabel("Statement").fill("");
+  await press(visit, "Run");
+  await visit.text("Enter a statement or a condition.");
+  await visit.go("#/definitions", "Definitions");
+  await visit.submit("Add definitions", { YAML: "stamps:\n  - {name: who, topcs: [fleet/#]}" }, "Show changes");
+  assert.match(await dialogOf(visit).getByRole("alert").innerText(), /^Line 2, column \d+: .*\?$/m);
+  await visit.complete({}, "Cancel");
+  await call("PATCH", "tenants/north", {});
+  await visit.go("#/users?tenant=north", "Users");
+  await visit.submit("Add a user", { "User name": "eve", "Roles, in order": "nobody" }, "Add");
+  await visit.text("create it under Roles.");
+  await visit.close();
+});

@@ -17,6 +17,7 @@ import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/rout
 import { commandTopic, filtersInStream, filtersOfDevice, forAllDevices } from "../../../broker/admin/dashboard/src/lib/device_topics";
 import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
+import { sentences } from "../../../broker/admin/dashboard/src/lib/sentences";
 import { birthTopicOf, metricsOf } from "../../../broker/admin/dashboard/src/lib/sparkplug";
 import { TenantScope, WHOLE_CLUSTER } from "../../../broker/admin/dashboard/src/lib/tenant_scope";
 import { parseQuota, QUOTAS, quotaText } from "../../../broker/admin/dashboard/src/lib/tenants";
@@ -372,4 +373,17 @@ test("only an earlier birth names an alias", () => {
   assert.deepEqual(shown("2027-01-01T00:00:02.000Z"), [[null, -6]]);
   assert.equal(birthTopicOf("spBv1.0/g/NDATA/n"), "$sparkplug/certificates/spBv1.0/g/NBIRTH/n");
   assert.equal(birthTopicOf("spBv1.0/STATE/host"), null);
+});
+
+test("the node's messages become sentences that name pages", () => {
+  for (const [message, shown] of [
+    ["line:2:30: did you mean topics?\nline:4:1: no name", "Line 2, column 30: did you mean topics?\nLine 4, column 1: no name."],
+    ["ack_deadline: got 'soon'", "In ack_deadline: got 'soon'."],
+    ["connectors 'hot': select: line 1, column 8: no such column: t", "In the SQL, line 1, column 8: no such column: t."],
+    ["sql, table: exactly one of them is needed", "Give either sql or table."],
+    ["streams/log holds 1 messages, which would be lost; use --force", "The definition streams/log holds 1 message, which would be lost."],
+    ["there is no such tenant; see `skeinmqctl tenants add`", "There is no such tenant; add it under Tenants."],
+    ["To see the last error, run: skeinmqctl connectors show crm", "To see the last error, open its page."],
+    ["run `skeinmqctl cluster finalize`", "Run `skeinmqctl cluster finalize`."],
+  ] as const) assert.equal(sentences(message), shown);
 });

@@ -4,6 +4,7 @@
 import type { Error as Refusal } from "./api_types";
 import { ROOT, Stored } from "./place";
 import type { AnswerOf, ApiRequest, BodyOf, ParametersOf, PartsOf } from "./requests";
+import { sentences } from "./sentences";
 
 export class ApiError extends Error {
   constructor(
@@ -156,9 +157,7 @@ export const CHANGED_MEANWHILE = "Somebody else has changed it meanwhile. Close 
 // For people: why something did not work.
 export function explainError(error: unknown): string {
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
-  if (error.status === 403) return `Your token does not allow this: ${error.message}.`;
+  if (error.status === 403) return sentences(error.message, "Your token does not allow this: ");
   if (error.status === 412) return CHANGED_MEANWHILE;
-  if (error.status === 404) return `Not found: ${error.message}.`;
-  const text = error.message;
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+  return sentences(error.message, error.status === 404 ? "Not found: " : "");
 }

@@ -1,6 +1,7 @@
 // Saving a definition, and showing what a change does.
 import { ask, doneText } from "./api";
 import type { Definition, DefinitionChanges, DefinitionFields } from "./api_types";
+import { sentences } from "./sentences";
 
 // Free-form: the node reads them as it reads its configuration.
 export type Fields = Record<string, unknown>;
@@ -9,7 +10,7 @@ export const PUT_DEFINITION = "PUT definitions/{kind}/{name}";
 
 export function outcomeText(text: string, outcome: DefinitionChanges): string {
   const pending = outcome.pending?.length ? [`Not working yet: ${outcome.pending.join(", ")}.`] : [];
-  return [doneText(text, outcome), ...pending, ...outcome.warnings].join(" ");
+  return [doneText(text, outcome), ...pending, ...outcome.warnings.map((warning) => sentences(warning))].join(" ");
 }
 
 // A definition as a form has shown or saved it.

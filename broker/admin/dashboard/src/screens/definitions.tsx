@@ -7,6 +7,7 @@ import { diffLines, outcomeText, PUT_DEFINITION } from "../lib/definitions";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
+import { sentences } from "../lib/sentences";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Empty, Loading, Pill, Problem, Silent, TextArea, Title, type Tone } from "../ui/parts";
@@ -59,7 +60,7 @@ function Editor({ stored, close, saved }: { stored?: Definition; close: () => vo
     <FormDialog title={stored ? `Edit ${stored.name}` : "Add definitions"} action={action} submit={submit} close={close}>
       <TextArea id="document" label="YAML" value={text} onInput={setText} placeholder={EXAMPLE} rows={10} />
       <Check label="Force: also change another owner's entry, or one with a backlog" checked={force} onInput={setForce} />
-      {current?.warnings.map((warning) => <div key={warning} class="notice notice-warn" role="status">{warning}</div>)}
+      {current?.warnings.map((warning) => <div key={warning} class="notice notice-warn" role="status">{sentences(warning)}</div>)}
       {current?.changes.length === 0 && <p role="status">This would change nothing.</p>}
       {current?.changes.map((change) => <Diff key={`${change.kind}/${change.name}`} change={change} />)}
     </FormDialog>

@@ -1,5 +1,6 @@
 // The queues that are full or will be, each with a link to the page where it can be emptied or removed.
 import type { FillingQueue, Overview } from "../lib/api_types";
+import { withPages } from "../lib/sentences";
 import { ClientLink } from "../ui/table";
 
 const MOST = 10;
@@ -15,7 +16,7 @@ function Notice({ queues, tone }: { queues: FillingQueue[]; tone: "bad" | "warn"
   if (queues.length === 0) return null;
   return (
     <div class={`notice notice-${tone}`} role="status" data-test="filling">
-      {queues.slice(0, MOST).map((queue) => <p key={queue.client_id}><ClientLink id={queue.client_id} />: {queue.text}</p>)}
+      {queues.slice(0, MOST).map(({ client_id, text }) => <p key={client_id}><ClientLink id={client_id} />: {withPages(text)}</p>)}
     </div>
   );
 }

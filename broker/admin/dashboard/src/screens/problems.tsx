@@ -6,6 +6,7 @@ import { count, moment, plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { PROBLEM_KINDS } from "../lib/reasons";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
+import { withPages } from "../lib/sentences";
 import { tenantOfId, useTenant } from "../lib/tenant_scope";
 import { Choice, Empty, Field, Loading, optionOf, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
@@ -39,7 +40,7 @@ export function ProblemSentences({ id, username, problems }: { id: string; usern
         const explain = explainHash(id, username ?? "", problem);
         return (
           <li key={problem.kind}>
-            <p>{problem.text}</p>
+            <p>{withPages(problem.text)}</p>
             <p class="small">
               {kindOf(problem)}{problem.since && moment(problem.since) !== moment(problem.at) && ` · since ${moment(problem.since)}`}
               {problem.at && ` · last at ${moment(problem.at)}`}
@@ -67,7 +68,7 @@ export function ProblemsNotice() {
 const COLUMNS: Column<ClientProblems>[] = [
   { title: "Client id", head: true, class: "address", cell: (row) => <><ClientLink id={row.client_id} /><Below>{row.address}</Below></> },
   { title: "Problem", cell: (row) => row.problems.map((each) => <p key={each.kind}><Pill tone="bad">{kindOf(each)}</Pill></p>) },
-  { title: "What happened", class: "words", cell: (row) => row.problems.map((each) => <p key={each.kind}>{each.text}</p>) },
+  { title: "What happened", class: "words", cell: (row) => row.problems.map((each) => <p key={each.kind}>{withPages(each.text)}</p>) },
   { title: "Last time", wide: true, class: "nowrap", cell: (row) => moment(row.problems[0]?.at) },
 ];
 
