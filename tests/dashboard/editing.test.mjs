@@ -1,10 +1,14 @@
 // Saving and deleting definitions: two editors, backlogs, trials and the words of refusals. Against a real node.
 import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "./browser.mjs";
 import { looksRight, oneNode, press } from "./one_node.mjs";
 
-const { call, device, open, publish, put, read, stored } = oneNode();
+const IN_FILE = "queues: [{name: former, from: former/+}]";
+
+const { broker, call, device, open, publish, put, read, stored } = oneNode([IN_FILE]);
 
 const selectOf = (level) => `SELECT '${level}/' || level(2) AS topic FROM messages`;
 const ruleOf = (name, fields) =>
@@ -54,6 +58,77 @@ test("nor do the form of a rule, its trial and the YAML editor", async () => {
   await visit.go("#/definitions", "Definitions");
   await visit.page.getByRole("row", { name: /^twice/ }).getByRole("button", { name: "Edit" }).click();
   await refused("3h", () => visit.complete({}, "Show changes"));
+  await visit.close();
+});
+
+test("a rule with waiting messages is deleted from its page, after a question that counts them", async () => {
+  await putRule("later", { delay: "8h" });
+  for (const number of [1, 2, 3]) await publish(`later/${number}`);
+  const visit = await open("#/rules/later");
+  visit.expect(/409|404/);
+  await press(visit, "Delete");
+  await dialogOf(visit).getByText("holds 3 messages").waitFor();
+  await visit.complete({}, "Delete");
+  await dialogOf(visit).getByRole("alert").waitFor();
+  assert.ok(await stored("later"));
+  assert.doesNotMatch(await dialogOf(visit).innerText(), /--force/);
+  await looksRight(visit, "rule-delete");
+  await dialogOf(visit).getByLabel("Delete it anyway").check();
+  await visit.complete({}, "Delete");
+  await visit.title("Rules");
+  await until(async () => !(await stored("later")), "the rule is gone");
+  await visit.close();
+});
+
+test("a queue with a job gets another filter and is deleted, and its owner is asked about apart from its backlog", async () => {
+  await put("definitions/queues/cuts?owner=git", { from: "cuts/+" });
+  await publish("cuts/1");
+  const visit = await open("#/queues/cuts");
+  visit.expect(/409|404/);
+  await press(visit, "Purge waiting jobs");
+  await visit.text("Purge 1 waiting job of cuts?");
+  await visit.complete({}, "Cancel");
+  await visit.submit("Edit", { "Jobs are the messages on": "cuts/#" }, "Save");
+  await dialogOf(visit).getByLabel("Save it although git manages it").check();
+  await visit.complete({}, "Save");
+  await dialogOf(visit).getByText("holds 1 message or dead letter, which would follow the change.").waitFor();
+  await dialogOf(visit).getByLabel("Save it anyway").check();
+  await looksRight(visit, "queue-force");
+  await visit.complete({}, "Save");
+  await visit.text("Saved cuts.");
+  const { owner, fields } = await stored("cuts");
+  assert.deepEqual([owner, fields.from], ["git", "cuts/#"]);
+  await polled(visit);
+  await press(visit, "Delete");
+  await dialogOf(visit).getByLabel("Delete it although git manages it").check();
+  await dialogOf(visit).getByLabel("Delete it anyway").check();
+  await visit.complete({}, "Delete");
+  await visit.title("Work queues");
+  await visit.close();
+});
+
+test("a stream with messages is deleted under Definitions", async () => {
+  await put("definitions/streams/log", { from: ["log/#"], max_bytes: "16MiB" });
+  for (const number of [1, 2]) await publish(`log/${number}`);
+  const visit = await open("#/definitions");
+  await visit.page.getByRole("row", { name: /^log/ }).getByRole("button", { name: "Delete" }).click();
+  await dialogOf(visit).getByText("holds 2 messages").waitFor();
+  await dialogOf(visit).getByLabel("Delete it anyway").check();
+  await visit.complete({}, "Delete");
+  await visit.text("Deleted log.");
+  await visit.close();
+});
+
+test("what is left of a queue that the file no longer declares is deleted under Definitions", async () => {
+  await publish("former/1");
+  const file = join(broker.folder, "broker.yaml");
+  writeFileSync(file, readFileSync(file, "utf8").replace(IN_FILE, ""));
+  broker.process.kill("SIGHUP");
+  const visit = await open("#/definitions");
+  await visit.page.getByRole("region", { name: "No longer declared" }).getByRole("button", { name: "Delete" }).click();
+  await dialogOf(visit).getByLabel("Delete it anyway").check();
+  await visit.complete({}, "Delete");
+  await visit.text("Deleted former.");
   await visit.close();
 });
 

@@ -204,7 +204,7 @@ test("what is wrong is said in words", () => {
   assert.deepEqual(troubles({ ...cluster, members: [member("a")] }, overview(1, node("a"))), []);
   const undeclared = [{ kind: "streams", name: "history", messages: 2 }, { kind: "queues", name: "empty", messages: 0 }];
   assert.deepEqual(troubles(null, overview(1, node("a", { undeclared }))), [
-    "streams/history is no longer declared, and keeps 2 messages. Declare it again, or run skeinmqctl streams delete history --force.",
+    "streams/history is no longer declared, and keeps 2 messages. Declare it again, or delete it under Connectors, Definitions.",
   ]);
   assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { reload_refused: true }))), [
     "b has not applied all changes of its configuration; config.refused in its log says why.",

@@ -1,6 +1,7 @@
 // Saving a definition, and showing what a change does.
 import { ask, doneText } from "./api";
 import type { Definition, DefinitionChanges, DefinitionFields } from "./api_types";
+import { plural } from "./format";
 import { sentences } from "./sentences";
 
 // Free-form: the node reads them as it reads its configuration.
@@ -16,11 +17,19 @@ export function outcomeText(text: string, outcome: DefinitionChanges): string {
 // A definition as a form has shown or saved it.
 export type Revised = Pick<Definition, "kind" | "name" | "owner" | "revision" | "fields">;
 
+// What the operator has agreed to: a change of this owner's definition, and one that loses or redirects its messages.
+export interface Override {
+  owner?: string;
+  force?: true;
+}
+
 // Without `stored`, the name must be new. Empty fields are left out. `text` says what was done.
-export async function saveDefinition(kind: Definition["kind"], name: string, fields: Fields, stored?: Revised) {
+export async function saveDefinition(
+  kind: Definition["kind"], name: string, fields: Fields, stored: Revised | undefined, override: Override,
+) {
   const body = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== "")) as DefinitionFields;
   try {
-    const outcome = await ask(PUT_DEFINITION, { parameters: { kind, name }, body, revision: stored?.revision ?? 0 });
+    const outcome = await ask(PUT_DEFINITION, { parameters: { kind, name, ...override }, body, revision: stored?.revision ?? 0 });
     // Without a change, the answer has the revision of all definitions.
     const revision = (outcome.changes.length > 0 ? outcome.revision : stored?.revision) ?? null;
     const saved: Revised = { kind, name, owner: stored?.owner ?? null, revision, fields: body as Revised["fields"] };
@@ -30,6 +39,24 @@ export async function saveDefinition(kind: Definition["kind"], name: string, fie
     if (error instanceof Error) error.message = error.message.replace(/^body:\d+:\d+: /gm, "");
     throw error;
   }
+}
+
+async function readBacklog(kind: Definition["kind"], name: string, signal: AbortSignal): Promise<[number | null | undefined, string][]> {
+  if (kind === "connectors") {
+    const connector = await ask("GET connectors/{name}", { parameters: { name }, signal });
+    return [[connector.queued_messages, "message"], [connector.dead_letters, "dead letter"]];
+  }
+  if (kind === "queues") {
+    const { waiting, assigned, running, dead_letters } = await ask("GET queues/{name}", { parameters: { name }, signal });
+    return [[(waiting ?? 0) + (assigned ?? 0) + (running ?? 0), "job"], [dead_letters, "dead letter"]];
+  }
+  if (kind !== "streams") return [];
+  return [[(await ask("GET streams", { signal })).streams.find((each) => each.name === name)?.messages, "message"]];
+}
+
+// What a definition holds, such as "3 jobs and 1 dead letter". Empty: nothing.
+export async function countBacklog(kind: Definition["kind"], name: string, signal: AbortSignal): Promise<string> {
+  return (await readBacklog(kind, name, signal)).flatMap(([many, what]) => (many ? [plural(many, what)] : [])).join(" and ");
 }
 
 export type Mark = " " | "-" | "+";

@@ -11,6 +11,7 @@ import { Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "
 import { MessageRows, StoredMessages } from "../ui/stored_messages";
 import { NameLink, Table, type Column } from "../ui/table";
 import { DeadLetterAction } from "./dead_letters";
+import { DeleteDefinition } from "./definition_dialog";
 import { EditDefinition, useStored } from "./definitions";
 import { ConnectorQueue } from "./session_queue";
 
@@ -133,6 +134,7 @@ export function ConnectorScreen({ name, list }: { name: string; list: "connector
     <div class="row">
       {stored && <EditDefinition stored={stored} saved={reread} />}
       <Actions row={data} changed={refresh} />
+      {stored && <DeleteDefinition stored={stored} done={() => location.assign(hashOf(list))} />}
     </div>
   );
   // With the name, Save changes this rule.

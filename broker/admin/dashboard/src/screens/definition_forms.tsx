@@ -1,10 +1,10 @@
 // Forms that save a definition: a rule or a check from Try SQL, and a work queue.
 import { useState } from "preact/hooks";
 import type { Definition } from "../lib/api_types";
-import { saveDefinition, type Fields, type Revised } from "../lib/definitions";
+import { saveDefinition, type Fields, type Override, type Revised } from "../lib/definitions";
 import { useTenant } from "../lib/tenant_scope";
-import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field, TextArea } from "../ui/parts";
+import { DefinitionDialog } from "./definition_dialog";
 
 // A topic filter may contain a comma or a space, so one field holds one filter.
 const listOf = (value: unknown): string[] => [value ?? []].flat().map(String);
@@ -33,19 +33,19 @@ export function SqlForm({ isRule, sql: tried, topic = "", stored, close, saved }
   const [results, setResults] = useState(listOf(old.publish_to)[0] ?? guessResults(sql));
   const [action, setAction] = useState(String(old.action ?? (stored ? "refuse" : "count")));
   const publishes = !stored || old.type === "republish";
-  const submit = async () => {
+  const replaced = name === stored?.name ? stored : undefined; // another name saves a copy
+  const submit = async (override: Override) => {
     const made = publishes ? { type: "republish", publish_to: withFirst(results, old.publish_to) } : {};
     const fields = isRule
       ? { ...made, from: withFirst(filter, old.from), select: sql }
       : { topics: withFirst(filter, old.topics), require: sql, action };
-    const replaced = name === stored?.name ? stored : undefined; // another name saves a copy
-    const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields, name }, replaced);
+    const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields, name }, replaced, override);
     saved(done.saved);
     return done.text;
   };
   const title = `${tried === undefined ? "Edit" : "Save"} ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`;
   return (
-    <FormDialog title={title} action="Save" submit={submit} close={close}>
+    <DefinitionDialog title={title} verb="Save" owner={replaced?.owner} submit={submit} close={close}>
       {tried !== undefined && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
       <Field id="filter" label="Messages on" value={filter} onInput={setFilter} mono required />
       {!stored && !/[+#]/.test(filter) && <p class="quiet small">This is one topic. Write + for a level that differs between devices.</p>}
@@ -58,7 +58,7 @@ export function SqlForm({ isRule, sql: tried, topic = "", stored, close, saved }
         />
       )}
       <p class="quiet">It acts on all nodes at once. No client is disconnected.</p>
-    </FormDialog>
+    </DefinitionDialog>
   );
 }
 
@@ -80,16 +80,16 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
   const bound = (field: string) => ({
     id: field, value: text(field), onInput: (value: string) => setFields((old) => ({ ...old, [field]: value })),
   });
-  const submit = async () => {
+  const submit = async (override: Override) => {
     const refusal = tenant.topicError(text("from"));
     if (refusal) throw refusal;
     const name = stored?.name ?? tenant.wholeGroup(text("name"));
-    const done = await saveDefinition("queues", name, { ...fields, name, from: tenant.wholeTopic(text("from")) }, stored);
+    const done = await saveDefinition("queues", name, { ...fields, name, from: tenant.wholeTopic(text("from")) }, stored, override);
     saved();
     return done.text;
   };
   return (
-    <FormDialog title={stored ? `Edit ${text("name")}` : "New queue"} action="Save" submit={submit} close={close}>
+    <DefinitionDialog title={stored ? `Edit ${text("name")}` : "New queue"} verb="Save" owner={stored?.owner} submit={submit} close={close}>
       {!stored && <Field label="Name" {...bound("name")} mono required />}
       {!stored && tenant.name && <p class="small">No other tenant can have a queue of the same name.</p>}
       <Field label="Jobs are the messages on" placeholder="jobs/#" {...bound("from")} mono required />
@@ -110,6 +110,6 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
         />
       </details>
       <p class="quiet">Workers subscribe to <span class="mono break">$share/{text("name") || "NAME"}/{text("from") || "FROM"}</span>.</p>
-    </FormDialog>
+    </DefinitionDialog>
   );
 }

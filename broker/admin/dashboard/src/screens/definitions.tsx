@@ -1,10 +1,10 @@
 // Connectors, checks, queues, receipts and stamps: where each comes from, and an editor that shows what it would change.
 import { useState } from "preact/hooks";
 import { ask, CHANGED_MEANWHILE } from "../lib/api";
-import type { Definition, DefinitionChange, DefinitionChanges } from "../lib/api_types";
+import type { Definition, DefinitionChange, DefinitionChanges, Undeclared } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { diffLines, outcomeText, PUT_DEFINITION } from "../lib/definitions";
-import { plural } from "../lib/format";
+import { count, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { sentences } from "../lib/sentences";
@@ -12,10 +12,10 @@ import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Empty, Loading, Pill, Problem, Silent, TextArea, Title, type Tone } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
+import { DeleteDefinition } from "./definition_dialog";
 import { SqlForm } from "./definition_forms";
 
 const CHANGE = "POST definition-changes";
-const DELETE = "DELETE definitions/{kind}/{name}";
 const TONES: Record<Definition["state"], Tone> = { active: "good", paused: "plain", failing: "bad", shadowed: "warn", deleting: "warn" };
 const MARKS = { " ": undefined, "-": "diff-removed", "+": "diff-added" };
 const EXAMPLE = "stamps:\n  - {name: who, topics: [fleet/#]}";
@@ -94,11 +94,7 @@ function Actions({ row, changed }: { row: Definition; changed: () => void }) {
           act={async () => outcomeText(`${label}d ${row.name}.`, await ask(toggle, { parameters }))}
         />
       )}
-      <ConfirmButton
-        needs={DELETE} label="Delete" question={`Delete ${row.name}?`} small done={changed}
-        text="It ends on all nodes. The node refuses this while it holds messages, or if it has an owner."
-        act={async () => outcomeText(`Deleted ${row.name}.`, await ask(DELETE, { parameters, revision: row.revision ?? 0 }))}
-      />
+      <DeleteDefinition stored={row} done={changed} small />
     </div>
   );
 }
@@ -110,6 +106,16 @@ const columnsOf = (changed: () => void): Column<Definition>[] => [
   { title: "State", cell: (row) => <Pill tone={TONES[row.state]}>{row.state}</Pill> },
   { title: "Error", class: "words", cell: (row) => row.errors.map(({ node, error }) => `${node}: ${error}`).join(" ") || null },
   { title: "Actions", cell: (row) => <Actions row={row} changed={changed} /> },
+];
+
+const undeclaredColumns = (changed: () => void): Column<Undeclared>[] => [
+  { title: "Name", head: true, class: "mono", cell: (row) => row.name },
+  { title: "Kind", cell: (row) => row.kind },
+  { title: "Messages", number: true, cell: (row) => count(row.messages) },
+  {
+    title: "Actions",
+    cell: ({ kind, name }) => <DeleteDefinition stored={{ kind, name, owner: null, revision: null }} done={changed} small />,
+  },
 ];
 
 export function DefinitionsScreen() {
@@ -132,6 +138,15 @@ export function DefinitionsScreen() {
           cards label="Definitions" columns={columnsOf(refresh)} rows={data.definitions}
           keyOf={(row) => `${row.source} ${row.kind}/${row.name}`}
         />
+      )}
+      {!!data?.undeclared?.length && (
+        <>
+          <h2>No longer declared</h2>
+          <Table
+            cards label="No longer declared" columns={undeclaredColumns(refresh)} rows={data.undeclared}
+            keyOf={(row) => `${row.kind}/${row.name}`}
+          />
+        </>
       )}
     </>
   );

@@ -44,7 +44,7 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
   for (const node of overview.nodes.filter((each) => each.reload_refused))
     found.push(`${node.node} has not applied all changes of its configuration; config.refused in its log says why.`);
   for (const { kind, name, messages } of overview.nodes.flatMap((node) => node.undeclared ?? []).filter((each) => each.messages > 0)) {
-    const remedy = `Declare it again, or run skeinmqctl ${kind} delete ${name} --force.`;
+    const remedy = "Declare it again, or delete it under Connectors, Definitions.";
     found.push(`${kind}/${name} is no longer declared, and keeps ${plural(messages, "message")}. ${remedy}`);
   }
   // The list of problems has all other clients that lose messages, but not connectors.

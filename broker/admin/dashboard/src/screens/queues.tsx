@@ -13,6 +13,7 @@ import { FormButton } from "../ui/form_dialog";
 import { Empty, Facts, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { ClientLink, NameLink, Table, type Column } from "../ui/table";
 import { Tile } from "../ui/tile";
+import { DeleteDefinition } from "./definition_dialog";
 import { QueueForm } from "./definition_forms";
 import { useStored } from "./definitions";
 import { QueueJobs } from "./queue_jobs";
@@ -99,9 +100,9 @@ export function QueuesScreen() {
 function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) {
   const name = useTenant().ownGroup(queue.name);
   const parameters = { name: queue.name };
-  const button = (verb: string, what: string, text: string, request: Order, result: string) => (
+  const button = (verb: string, held: number, what: string, text: string, request: Order, result: string) => (
     <ConfirmButton
-      key={verb} needs={request} label={`${verb} ${what}s`} question={`${verb} all ${what}s of ${name}?`}
+      key={verb} needs={request} label={`${verb} ${what}s`} question={`${verb} ${plural(held, what)} of ${name}?`}
       text={text} danger={request !== REPLAY} done={changed}
       act={async () => {
         const many = request === PURGE ? (await ask(request, { parameters })).purged : (await ask(request, { parameters })).dead_letters;
@@ -111,13 +112,15 @@ function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) 
   );
   const { stored, refresh } = useStored("queues", queue.name);
   const form = (close: () => void) => <QueueForm stored={stored} close={close} saved={refresh} />;
+  const [dead, waiting] = [queue.dead_letters ?? 0, (queue.waiting ?? 0) + (queue.assigned ?? 0)];
   const lost = "They are lost. This cannot be undone.";
   return (
     <div class="row">
       {stored && <FormButton needs={PUT_DEFINITION} label="Edit" form={form} />}
-      {!!queue.dead_letters && button("Replay", "dead letter", "They go to the end of the queue.", REPLAY, "Replaying")}
-      {!!queue.dead_letters && button("Drop", "dead letter", lost, DROP, "Dropped")}
-      {!!(queue.waiting || queue.assigned) && button("Purge", "waiting job", `${lost} Running jobs stay.`, PURGE, "Purged")}
+      {dead > 0 && button("Replay", dead, "dead letter", "They go to the end of the queue.", REPLAY, "Replaying")}
+      {dead > 0 && button("Drop", dead, "dead letter", lost, DROP, "Dropped")}
+      {waiting > 0 && button("Purge", waiting, "waiting job", `${lost} Running jobs stay.`, PURGE, "Purged")}
+      {stored && <DeleteDefinition stored={stored} done={() => location.assign(hashOf("queues"))} />}
     </div>
   );
 }
