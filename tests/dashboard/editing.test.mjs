@@ -142,6 +142,41 @@ test("the form declares an ordered queue", async () => {
   await visit.close();
 });
 
+test("a trial judges the topics that the rule reads and may publish to", async () => {
+  await putRule("narrow");
+  const visit = await open("#/sql?kind=connectors&name=narrow");
+  await visit.page.getByLabel("Use live messages").uncheck();
+  await visit.page.getByLabel("Topic", { exact: true }).fill("wide/1");
+  await visit.page.getByLabel("Statement").fill(selectOf("elsewhere"));
+  await press(visit, "Run");
+  await visit.text("It would be a dead letter");
+  await visit.text("narrow does not read this topic");
+  await looksRight(visit, "trial-outside");
+  await visit.page.getByLabel("May publish to").fill("elsewhere/#");
+  await press(visit, "Run");
+  await visit.page.getByRole("link", { name: "elsewhere/1" }).waitFor();
+  await visit.submit("Save");
+  await visit.text("Saved narrow.");
+  assert.deepEqual((await stored("narrow")).fields.publish_to, ["elsewhere/#"]);
+  await visit.close();
+});
+
+test("Save warns of a rule whose results would be dead letters, and such a rule does not look healthy", async () => {
+  const visit = await open("#/sql");
+  await visit.page.getByLabel("Statement").fill("SELECT level(2) AS topic FROM messages");
+  await visit.submit("Save", { Name: "astray", "May publish to": "alarms/#" });
+  await dialogOf(visit).getByText("would be a dead letter").waitFor();
+  assert.equal(await stored("astray"), undefined);
+  await visit.complete({}, "Save anyway");
+  await visit.text("Saved astray.");
+  await publish("fleet/sensor-1/telemetry");
+  await visit.go("#/rules/astray", "astray");
+  await visit.text("has dead letters");
+  await visit.submit("Edit", { Statement: selectOf("warnings") }, "Save");
+  await dialogOf(visit).getByText("publishes to warnings/#").waitFor();
+  await visit.close();
+});
+
 test("a new rule is saved again from its trial", async () => {
   const visit = await open("#/sql");
   await visit.page.getByLabel("Statement").fill(selectOf("again"));
@@ -152,6 +187,20 @@ test("a new rule is saved again from its trial", async () => {
     await visit.submit("Save");
   }
   await until(async () => (await stored("again")).fields.select.endsWith("NOT retain"), "the rule has changed");
+  await visit.close();
+});
+
+test("the form of a rule has all its filters", async () => {
+  await putRule("many", { from: ["hall/+", "yard/+"], publish_to: ["many-out/#", "spare/#"] });
+  const visit = await open("#/rules/many");
+  await press(visit, "Edit");
+  assert.equal(await visit.page.getByLabel("Messages on (2)").inputValue(), "yard/+");
+  await visit.page.getByRole("button", { name: "Add a filter" }).first().click();
+  await looksRight(visit, "rule-filters");
+  await visit.complete({ "Messages on (3)": "roof/+", "May publish to (2)": "" }, "Save");
+  await visit.text("Saved many.");
+  const { from, publish_to } = (await stored("many")).fields;
+  assert.deepEqual([from, publish_to], [["hall/+", "yard/+", "roof/+"], ["many-out/#"]]);
   await visit.close();
 });
 

@@ -7,6 +7,8 @@ import { sentences } from "./sentences";
 // Free-form: the node reads them as it reads its configuration.
 export type Fields = Record<string, unknown>;
 
+export const listOf = (value: unknown): string[] => [value ?? []].flat().map(String);
+
 export const PUT_DEFINITION = "PUT definitions/{kind}/{name}";
 
 export function outcomeText(text: string, outcome: DefinitionChanges): string {

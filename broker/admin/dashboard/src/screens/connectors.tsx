@@ -9,7 +9,7 @@ import type { MessageSource } from "../lib/stored_messages";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { MessageRows, StoredMessages } from "../ui/stored_messages";
-import { NameLink, Table, type Column } from "../ui/table";
+import { Below, NameLink, Table, type Column } from "../ui/table";
 import { DeadLetterAction } from "./dead_letters";
 import { DeleteDefinition } from "./definition_dialog";
 import { EditDefinition, useStored } from "./definitions";
@@ -35,8 +35,10 @@ const receives = (row: Connector) => row.type === "mqtt" || row.type === "kafka"
 
 export const errorOf = (row: Connector) => (isStuck(row) ? row.last_error : row.warning);
 
-export const State = ({ row }: { row: Connector }) =>
-  (row.untried ? <Pill>untried</Pill> : <Pill tone={TONES[row.state]}>{row.state}</Pill>);
+export function State({ row }: { row: Connector }) {
+  if (row.state === "running" && row.dead_letters > 0) return <><Pill tone="warn">running</Pill><Below>has dead letters</Below></>;
+  return row.untried ? <Pill>untried</Pill> : <Pill tone={TONES[row.state]}>{row.state}</Pill>;
+}
 
 const COLUMNS: Column<Connector>[] = [
   { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("connectors", row.name)} name={row.name} /> },

@@ -1,56 +1,64 @@
 // Forms that save a definition: a rule or a check from Try SQL, and a work queue.
 import { useState } from "preact/hooks";
 import type { Definition } from "../lib/api_types";
-import { saveDefinition, type Fields, type Override, type Revised } from "../lib/definitions";
+import { listOf, saveDefinition, type Fields, type Override, type Revised } from "../lib/definitions";
 import { useTenant } from "../lib/tenant_scope";
+import { doubtResults, type TrialMessage } from "../lib/trials";
+import { FilterList } from "../ui/filter_list";
 import { Check, Choice, Field, TextArea } from "../ui/parts";
 import { DefinitionDialog } from "./definition_dialog";
 
-// A topic filter may contain a comma or a space, so one field holds one filter.
-const listOf = (value: unknown): string[] => [value ?? []].flat().map(String);
-const withFirst = (first: string, stored: unknown) => [first, ...listOf(stored).slice(1)];
-
-// The levels of the topic that a statement begins with, as in SELECT 'alarms/' || level(2) AS topic.
-function guessResults(select: string): string {
-  const levels = /'([^'+#$]+)\/[^']*'[^,]*\bAS\s+topic\b/i.exec(select)?.[1];
-  return levels ? `${levels}/#` : "";
-}
+const listOr = (stored: unknown, first: string) => (listOf(stored).length > 0 ? listOf(stored) : [first]);
 
 interface SqlProps {
   isRule: boolean;
   sql?: string; // as it was tried; without it, the form has a field for it
+  message?: TrialMessage; // that it was tried on
+  publishTo?: string[]; // as it was tried
   topic?: string;
   stored?: Revised;
   close: () => void;
   saved: (definition: Revised) => void;
 }
 
-export function SqlForm({ isRule, sql: tried, topic = "", stored, close, saved }: SqlProps) {
+export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, topic = "", stored, close, saved }: SqlProps) {
   const old = stored?.fields ?? {};
   const [name, setName] = useState(stored?.name ?? "");
   const [sql, setSql] = useState(tried ?? String(old.select ?? old.require ?? ""));
-  const [filter, setFilter] = useState(listOf(isRule ? old.from : old.topics)[0] ?? topic);
-  const [results, setResults] = useState(listOf(old.publish_to)[0] ?? guessResults(sql));
+  const [filters, setFilters] = useState(listOr(isRule ? old.from : old.topics, topic));
+  const [results, setResults] = useState(listOr(triedResults ?? old.publish_to, ""));
   const [action, setAction] = useState(String(old.action ?? (stored ? "refuse" : "count")));
-  const publishes = !stored || old.type === "republish";
+  const [doubt, setDoubt] = useState<{ about: string; text: string }>();
+  const about = JSON.stringify([sql, results]);
+  const warning = doubt?.about === about && doubt.text;
+  const publishes = isRule && (!stored || old.type === "republish");
   const replaced = name === stored?.name ? stored : undefined; // another name saves a copy
   const submit = async (override: Override) => {
-    const made = publishes ? { type: "republish", publish_to: withFirst(results, old.publish_to) } : {};
-    const fields = isRule
-      ? { ...made, from: withFirst(filter, old.from), select: sql }
-      : { topics: withFirst(filter, old.topics), require: sql, action };
+    const [from, publishTo] = [filters.filter(Boolean), results.filter(Boolean)];
+    const text = publishes && !warning && await doubtResults(sql, publishTo, message);
+    if (text) {
+      setDoubt({ about, text });
+      return null;
+    }
+    const made = publishes ? { type: "republish", publish_to: publishTo } : {};
+    const fields = isRule ? { ...made, from, select: sql } : { topics: from, require: sql, action };
     const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields, name }, replaced, override);
     saved(done.saved);
     return done.text;
   };
   const title = `${tried === undefined ? "Edit" : "Save"} ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`;
   return (
-    <DefinitionDialog title={title} verb="Save" owner={replaced?.owner} submit={submit} close={close}>
+    <DefinitionDialog
+      title={title} verb="Save" action={warning ? "Save anyway" : "Save"} owner={replaced?.owner} submit={submit} close={close}
+    >
       {tried !== undefined && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
-      <Field id="filter" label="Messages on" value={filter} onInput={setFilter} mono required />
-      {!stored && !/[+#]/.test(filter) && <p class="quiet small">This is one topic. Write + for a level that differs between devices.</p>}
+      <FilterList id="filter" label="Messages on" filters={filters} onInput={setFilters} />
+      {!stored && !/[+#]/.test(filters.join()) && filters.length === 1 && (
+        <p class="quiet small">This is one topic. Write + for a level that differs between devices.</p>
+      )}
       {tried === undefined && <TextArea id="saved-sql" label={isRule ? "Statement" : "Condition"} value={sql} onInput={setSql} rows={6} />}
-      {isRule && publishes && <Field id="results" label="May publish to" value={results} onInput={setResults} mono required />}
+      {publishes && <FilterList id="results" label="May publish to" filters={results} onInput={setResults} />}
+      {warning && <div class="notice notice-warn" role="alert">{warning}</div>}
       {!isRule && (
         <Choice
           id="action" label="A message that fails is" value={action} onInput={setAction}

@@ -1,21 +1,24 @@
 // Runs the SQL of a rule or a check on a sample or a live message. Nothing is published until it is saved.
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { SqlRow, SqlTrial, SqlTrialRequest } from "../lib/api_types";
-import { PUT_DEFINITION, type Revised } from "../lib/definitions";
+import { listOf, PUT_DEFINITION, type Revised } from "../lib/definitions";
 import { forAllDevices } from "../lib/device_topics";
 import { compareTimes } from "../lib/format";
 import { asText, decodeBase64, preview } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
+import { overlap } from "../lib/topic_filters";
+import { guessResults, type TrialMessage } from "../lib/trials";
+import { FilterList } from "../ui/filter_list";
 import { FormButton } from "../ui/form_dialog";
 import { Check, Choice, Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
 import { SqlForm } from "./definition_forms";
 import { useStored } from "./definitions";
 
-type Sql = Pick<SqlTrialRequest, "select" | "require">;
+type Sql = Pick<SqlTrialRequest, "select" | "require" | "publish_to">;
 
 const KINDS: [string, string][] = [["select", "Rule"], ["require", "Check"]];
 const FAILURES: Record<string, string> = { invalid: "The SQL is wrong", dead: "It would be a dead letter", failed: "It fails the check" };
@@ -64,7 +67,7 @@ async function newestMessage(filter: string, signal: AbortSignal) {
   return all.sort(compareTimes).pop();
 }
 
-function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
+function LiveTrial({ sql, filter, tried }: { sql: Sql; filter: string; tried: (message: TrialMessage) => void }) {
   const { data, error } = usePoll("live sql", async (signal) => {
     const message = await newestMessage(filter, signal);
     if (!message) return { note: `Waiting for a message on ${filter}.` };
@@ -74,8 +77,9 @@ function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
       return { note: `The message on ${topic} is too large to watch. Without wildcards, the limit is 64 KiB.` };
     }
     const publisher = { client_id: message.client_id ?? "", user_name: message.username ?? "" };
-    const body = { ...sql, ...properties, ...publisher, topic, payload_base64, qos, retain };
-    const trial = await ask("POST rules/try", { body });
+    const sample = { ...properties, ...publisher, topic, payload_base64, qos, retain };
+    tried(sample);
+    const trial = await ask("POST rules/try", { body: { ...sql, ...sample } });
     return { note: `${topic} ${message.decoded?.json ?? asText(bytes) ?? preview(bytes)}`, trial };
   }, 2_000);
   return (
@@ -111,16 +115,32 @@ function SqlTrialForm({ route, opened }: { route: Route; opened?: Revised }) {
   const [client, setClient] = useState(tenant.ownId(route.query.client));
   const [user, setUser] = useState(tenant.ownUser(route.query.username));
   const [shown, setShown] = useState<{ trial?: SqlTrial; error?: unknown; watch?: { sql: Sql; filter: string } }>({});
+  const lastLive = useRef<TrialMessage | undefined>(undefined);
+  const sample = { topic: whole, payload, client_id: tenant.wholeId(client || user), user_name: tenant.wholeUser(user) };
+  const [typedResults, setResults] = useState<string[]>();
+  const results = typedResults ?? (stored ? listOf(stored.fields?.publish_to) : [guessResults(text)]);
+  const publishes = kind === "select" && results.length > 0; // the statement of another connector has no such limit
+  const reads = listOf(stored?.fields?.from ?? stored?.fields?.topics);
   const run = (event: Event) => {
     event.preventDefault();
-    const sql = kind === "select" ? { select: text } : { require: text };
-    const sample = { topic: whole, payload, client_id: tenant.wholeId(client || user), user_name: tenant.wholeUser(user) };
+    const sql = kind === "select" ? { select: text, publish_to: results.filter(Boolean) } : { require: text };
     if (live) setShown({ watch: { sql, filter: whole } });
     else ask("POST rules/try", { body: { ...sql, ...sample } }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
   };
   const fleet = tenant.wholeFilter(forAllDevices(topic, [client, user]));
-  const form = (close: () => void) =>
-    <SqlForm isRule={kind === "select"} sql={text} topic={fleet} stored={stored} close={close} saved={setLatest} />;
+  const form = (close: () => void) => {
+    const message = live ? lastLive.current : /[+#]/.test(whole) ? undefined : sample;
+    const saved = (definition: Revised) => {
+      setLatest(definition);
+      setResults(undefined);
+    };
+    return (
+      <SqlForm
+        isRule={kind === "select"} sql={text} message={message} publishTo={results} topic={fleet} stored={stored}
+        close={close} saved={saved}
+      />
+    );
+  };
   return (
     <>
       <a class="back" href={hashOf("rules")}>All rules</a>
@@ -135,6 +155,7 @@ function SqlTrialForm({ route, opened }: { route: Route; opened?: Revised }) {
         <div class="form-wide">
           <TextArea id="sql" label={kind === "select" ? "Statement" : "Condition"} value={text} onInput={setText} />
         </div>
+        {publishes && <FilterList id="tried-results" label="May publish to" filters={results} onInput={setResults} optional />}
         {!live && <div class="form-wide"><TextArea id="payload" label="Payload" value={payload} onInput={setPayload} rows={2} /></div>}
         <div class="row form-wide">
           <button type="submit" class="button button-full">Run</button>
@@ -142,8 +163,11 @@ function SqlTrialForm({ route, opened }: { route: Route; opened?: Revised }) {
         </div>
       </form>
       <Problem error={tenant.topicError(topic) ?? shown.error} />
+      {reads.length > 0 && !reads.some((filter) => overlap(filter, whole)) && (
+        <div class="notice notice-warn" role="status">{stored?.name} does not read this topic, only {reads.join(", ")}.</div>
+      )}
       {shown.trial && <SqlResult trial={shown.trial} />}
-      {shown.watch && <LiveTrial key={JSON.stringify(shown.watch)} {...shown.watch} />}
+      {shown.watch && <LiveTrial key={JSON.stringify(shown.watch)} {...shown.watch} tried={(message) => (lastLive.current = message)} />}
     </>
   );
 }
