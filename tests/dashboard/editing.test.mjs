@@ -210,6 +210,35 @@ test("the trial of a deleted rule says that it is gone", async () => {
   await visit.close();
 });
 
+test("a check has a page with its failures and the clients that fail it", async () => {
+  for (const [name, action] of [["warm", "count"], ["warm-too", "refuse"]]) {
+    await put(`definitions/checks/${name}`, { topics: [`${name}/+`], require: "as_number('t') > 0", action });
+    const client = await device(`${action}-probe`);
+    for (let sent = 0; sent < 2; sent += 1) await client.publishAsync(`${name}/1`, '{"t":-1}', { qos: 1 }).catch(() => {});
+  }
+  const visit = await open("#/rules");
+  await visit.page.getByRole("link", { name: "warm", exact: true }).click();
+  await visit.text(/Failed messages\s*2/);
+  await visit.page.getByRole("link", { name: "count-probe" }).waitFor();
+  assert.equal(await visit.page.getByRole("link", { name: "refuse-probe" }).count(), 0);
+  await looksRight(visit, "check");
+  await visit.go("#/checks/warm-too", "warm-too");
+  await visit.page.getByRole("link", { name: "refuse-probe" }).waitFor();
+  await visit.submit("Delete");
+  await visit.title("Rules");
+  await visit.close();
+});
+
+test("a tenant's page shows how much of its quota of users is used", async () => {
+  await call("PATCH", "tenants/acme", { max_users: 5 });
+  for (const name of ["ann", "bob"]) await call("POST", "users", { name, tenant: "acme" });
+  await call("POST", "users", { name: "outsider" });
+  const visit = await open("#/tenants/acme");
+  await visit.text(/Users\s*2\s*quota 5/);
+  await looksRight(visit, "tenant-users");
+  await visit.close();
+});
+
 test("errors are sentences, and name a page instead of a command", async () => {
   const visit = await open("#/sql");
   visit.expect(/400|404|409/);

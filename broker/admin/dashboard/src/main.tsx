@@ -13,6 +13,7 @@ import { useTenant } from "./lib/tenant_scope";
 import { followSystem } from "./lib/theme";
 import { showInvisibleCharacters, visible } from "./lib/visible";
 import { BansScreen } from "./screens/bans";
+import { CheckScreen } from "./screens/check";
 import { ClientScreen } from "./screens/client";
 import { ClientsScreen } from "./screens/clients";
 import { ConfigScreen } from "./screens/config";
@@ -87,6 +88,8 @@ function Screen({ route, history, error }: { route: Route; history: History; err
       return route.id ? <ConnectorScreen name={route.id} list="connectors" /> : <ConnectorsScreen />;
     case "rules":
       return route.id ? <ConnectorScreen name={route.id} list="rules" /> : <RulesScreen />;
+    case "checks":
+      return route.id ? <CheckScreen key={route.id} name={route.id} /> : <RulesScreen />;
     case "pending":
       return <PendingScreen route={route} />;
     case "config":

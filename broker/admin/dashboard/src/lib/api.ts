@@ -142,6 +142,14 @@ export function ask<R extends ApiRequest, Parameters extends ParametersOf<R>, Bo
   return sendWithToken(request, options);
 }
 
+// The text that Prometheus reads, of the node that served the page.
+export async function readMetrics(signal: AbortSignal): Promise<string> {
+  const headers: Record<string, string> = token() ? { Authorization: `Bearer ${token()}` } : {};
+  const response = await fetch(`${ROOT}metrics`, { headers, signal, cache: "no-store", credentials: "omit" });
+  if (!response.ok) throw await errorOf(response);
+  return response.text();
+}
+
 // Returns the body that `request` declares for an error with this status. Undefined for any other error.
 export function bodyOfError<R extends ApiRequest, Status extends number>(_request: R, status: Status, error: unknown) {
   return (error instanceof ApiError && error.status === status ? error.body ?? {} : undefined) as AnswerOf<R, Status> | undefined;

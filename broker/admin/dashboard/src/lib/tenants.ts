@@ -25,6 +25,19 @@ export async function hasTenants(signal?: AbortSignal): Promise<boolean> {
   return (await ask("GET users", { parameters: { limit: 1 }, signal })).has_tenants ?? false;
 }
 
+const MAX_USER_PAGES = 10;
+
+// The API has no such count, so the users are listed. `more`: the tenant has more than were counted.
+export async function countUsers(tenant: string, signal: AbortSignal): Promise<{ users: number; more: boolean }> {
+  let [users, cursor] = [0, ""];
+  for (let pages = 0; pages < MAX_USER_PAGES && (pages === 0 || cursor); pages += 1) {
+    const page = await ask("GET users", { parameters: { tenant, limit: 1_000, cursor }, signal });
+    users += page.users.length;
+    cursor = page.next ?? "";
+  }
+  return { users, more: cursor !== "" };
+}
+
 const UNITS = ["", "KiB", "MiB", "GiB", "TiB"];
 
 // For a form: exact, and empty for no limit.

@@ -24,7 +24,7 @@ const RULE_COLUMNS: Column<Connector>[] = [
 const textOf = (value: unknown) => value !== undefined && <span class="mono">{[value].flat().join(", ")}</span>;
 
 const checkColumns = (saved: () => void): Column<Definition>[] => [
-  { title: "Name", head: true, class: "mono", cell: (row) => row.name },
+  { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("checks", row.name)} name={row.name} /> },
   { title: "Messages on", class: "words", cell: (row) => textOf(row.fields?.topics) },
   { title: "Condition", class: "words", cell: (row) => textOf(row.fields?.require) },
   { title: "State", cell: (row) => <Pill>{row.state}</Pill> },

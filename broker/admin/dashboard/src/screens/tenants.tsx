@@ -7,7 +7,7 @@ import { bytes, count, rate } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { rateOf } from "../lib/rates";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
-import { listTenants } from "../lib/tenants";
+import { countUsers, listTenants } from "../lib/tenants";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton } from "../ui/form_dialog";
 import { Empty, Facts, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
@@ -117,10 +117,15 @@ function Actions({ tenant, done }: { tenant: Tenant; done: () => void }) {
   );
 }
 
+function Users({ tenant }: { tenant: Tenant }) {
+  const { data } = usePoll("users", (signal) => countUsers(tenant.name, signal), 30_000, false);
+  return <>{data?.more && "more than "}{used(data?.users ?? null, tenant.max_users, count)}</>;
+}
+
 const factsOf = (row: Row): [string, ComponentChildren][] => [
   ["State", <State key="state" row={row} />],
   ...FIGURES.map(({ title, cell }): [string, ComponentChildren] => [title, cell(row)]),
-  ["Quota of users", row.max_users ? count(row.max_users) : "none"],
+  ["Users", <Users key={row.name} tenant={row} />],
   ["Back ends see its topics below", <code key="topics">{row.topic_prefix}</code>],
   ["Its users log in as", <code key="users">{row.name}:NAME</code>],
   ["Note", row.note || "–"],
