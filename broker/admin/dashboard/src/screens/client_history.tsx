@@ -1,6 +1,6 @@
 // A device's past: its messages in the streams, as a plot and as a list.
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api";
+import { ApiError, ask } from "../lib/api";
 import type { StreamMessage } from "../lib/api_types";
 import { filtersInStream } from "../lib/device_topics";
 import { moment, plural } from "../lib/format";
@@ -48,7 +48,7 @@ function Past({ stream, filter, since }: { stream: string; filter: string; since
       <Plot messages={messages.filter((message) => message.topic === topic)} />
       <p class="quiet">{data.next && "The newest "}{plural(messages.length, "message")}, since {moment(messages.at(-1)?.time ?? null)}.</p>
       <MessageRows
-        source={source} messages={data.messages.slice(0, rows)} actions={() => null}
+        key={key} source={source} messages={data.messages} limit={rows} live actions={() => null}
         notes={(message) => [previewOf(filled(message)), moment(message.received_at)]}
       />
       {rows < messages.length && <button type="button" class="button button-small" onClick={() => setRows(rows * 5)}>Show more</button>}
@@ -62,7 +62,7 @@ export function History({ names, prefix }: { names: string[]; prefix: string }) 
   const [since, setSince] = useState("24h");
   const [chosen, setChosen] = useState("");
   // The device's name can stand at several levels, so each guess is tried.
-  const { data } = usePoll(`streams of ${prefix} ${names.join(" ")}`, async (signal) => {
+  const { data, error } = usePoll(`streams of ${prefix} ${names.join(" ")}`, async (signal) => {
     const { streams } = await ask("GET streams", { signal });
     const found: { key: string; stream: string; filter: string }[] = [];
     for (const { name, from } of streams.filter((each) => each.owner)) {
@@ -74,13 +74,15 @@ export function History({ names, prefix }: { names: string[]; prefix: string }) 
     }
     return streams.length > 0 ? found : null;
   }, 15_000);
-  if (!data) return null;
-  const shown = data.find((each) => each.key === chosen) ?? data[0];
+  const forbidden = error instanceof ApiError && error.status === 403;
+  if (!data && (!error || forbidden)) return null;
+  const shown = data?.find((each) => each.key === chosen) ?? data?.[0];
   return (
     <section class="past" aria-label="History">
       <h2>History</h2>
-      {!shown && <Empty>No stream has a topic with its client id or user name in the place of a wildcard.</Empty>}
-      {shown && (
+      <Problem error={error} />
+      {data && !shown && <Empty>No stream has a topic with its client id or user name in the place of a wildcard.</Empty>}
+      {data && shown && (
         <>
           <div class="filters">
             <Choice

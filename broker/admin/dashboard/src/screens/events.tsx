@@ -3,12 +3,13 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Event as BrokerEvent } from "../lib/api_types";
 import { compareTimes, moment } from "../lib/format";
-import { usePoll, useSettled } from "../lib/poll";
+import { EVERY_MS, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
 import { PauseButton } from "../ui/age";
 import { OwnUser } from "../ui/own_names";
 import { Choice, Empty, Field, Loading, optionOf, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
+import { Steady } from "../ui/steady";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 
 const MOST = 500; // the oldest go
@@ -48,14 +49,15 @@ const COLUMNS: Column<BrokerEvent>[] = [
     cell: (event) => (
       <>
         <span class="mono">{event.address || "–"}</span>
-        <Below>{event.node}{event.listener && `, ${event.listener}`}</Below>
+        <Below>{event.listener && `${event.listener}, `}logged by {event.node}</Below>
       </>
     ),
   },
 ];
 
 export function EventTable({ events, ofOneClient }: { events: BrokerEvent[]; ofOneClient?: boolean }) {
-  return <Table cards label="Events" columns={COLUMNS.filter((column) => !(ofOneClient && column.head))} rows={events} keyOf={keyOf} />;
+  const columns = COLUMNS.filter((column) => !(ofOneClient && column.head));
+  return <Steady rows={events}>{(rows) => <Table cards label="Events" columns={columns} rows={rows} keyOf={keyOf} />}</Steady>;
 }
 
 export function EventsScreen({ route }: { route: Route }) {
@@ -71,7 +73,7 @@ export function EventsScreen({ route }: { route: Route }) {
     setEvents([]);
   }, [filters]);
   const { data, error } = usePoll(`events ${filters} ${paused}`, async (signal) => {
-    if (paused) return null;
+    if (paused && after.current) return { silent_nodes: [] }; // a new filter is read once
     const names = { tenant: tenant.name, client_id: tenant.wholeId(client), username: tenant.wholeUser(username) };
     const parameters = { after: after.current, kind: optionOf(KINDS, kind) || undefined, ...names };
     const answer = await ask("GET events", { parameters, signal });
@@ -79,7 +81,7 @@ export function EventsScreen({ route }: { route: Route }) {
     after.current = answer.last;
     setEvents((old) => merge(old, answer.events));
     return answer;
-  });
+  }, paused ? 0 : EVERY_MS);
   return (
     <>
       <Title aside={<PauseButton since={paused} change={setPaused} />}>Events</Title>

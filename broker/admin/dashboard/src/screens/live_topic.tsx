@@ -15,6 +15,7 @@ import { OwnTopic } from "../ui/own_names";
 import { Choice, Facts } from "../ui/parts";
 import { Payload } from "../ui/payload";
 import { Metrics, useBirth } from "../ui/sparkplug";
+import { Steady } from "../ui/steady";
 import { ClientLink } from "../ui/table";
 import { TopicPanel } from "../ui/topic_tree";
 
@@ -64,11 +65,19 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
   const publisher = { client: message.client_id ?? "", username: message.username ?? "" };
   const before = topic.messages.find((_, index) => topic.messages[index - 1] === message);
   const listed = topic.count > 0 ? topic.messages.slice(0, MAX_MESSAGES) : [];
+  const row = (each: ShownMessage, index: number) => (
+    <li key={index}>
+      <button type="button" class="message-head" aria-pressed={each === chosen} onClick={() => setChosen(each === chosen ? null : each)}>
+        <span class="mono clip">{previewOf(each)}</span>
+        <span class="quiet nowrap">{moment(each.time)}</span>
+      </button>
+    </li>
+  );
   return (
     <TopicPanel topic={topic.topic} close={close}>
       <p class="row small">
         <span class="quiet">{moment(message.time)} · QoS {message.qos}{message.retain && ", retained"}</span>
-        {message.client_id && <span class="quiet break">from <ClientLink id={message.client_id} /></span>}
+        {message.client_id && <span class="quiet break">from <ClientLink id={message.client_id} publisher /></span>}
         <a href={hashOf("explain", null, query)}>Who gets it?</a>
         {mayTrace && <a href={hashOf("trace", null, query)}>Trace it</a>}
         {mayTry && <a href={hashOf("sql", null, { ...query, ...publisher })}>Try SQL</a>}
@@ -81,18 +90,9 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
       {message.properties !== undefined && <Properties properties={message.properties} />}
       <Plot messages={topic.messages} birth={birth} />
       {listed.length > 0 && <p class="quiet small">The last {listed.length} of {plural(topic.count, "message")}</p>}
-      <ul class="messages history" aria-label="History">
-        {listed.map((each, index) => (
-          <li key={index}>
-            <button
-              type="button" class="message-head" aria-pressed={each === chosen} onClick={() => setChosen(each === chosen ? null : each)}
-            >
-              <span class="mono clip">{previewOf(each)}</span>
-              <span class="quiet nowrap">{moment(each.time)}</span>
-            </button>
-          </li>
-        ))}
-      </ul>
+      <Steady key={topic.topic} rows={listed}>
+        {(rows) => <ul class="messages history" aria-label="History">{rows.map(row)}</ul>}
+      </Steady>
     </TopicPanel>
   );
 }

@@ -9,6 +9,7 @@ import { hashOf, selectedTenant } from "../lib/route";
 import { TenantScope } from "../lib/tenant_scope";
 import { Choice, Empty, Field, Pill, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
+import { Steady } from "../ui/steady";
 import { complain, tell } from "../ui/toast";
 
 const MOST = 200; // the oldest go
@@ -143,6 +144,21 @@ function PublishForm({ client }: { client: TryClient }) {
 function Messages({ messages, clear }: { messages: Incoming[]; clear: () => void }) {
   const [open, setOpen] = useState<number | null>(null);
   if (messages.length === 0) return <Empty>Nothing has come yet.</Empty>;
+  const row = (message: Incoming) => (
+    <li key={message.number}>
+      <button
+        type="button" class="message-head" aria-expanded={open === message.number}
+        onClick={() => setOpen(open === message.number ? null : message.number)}
+      >
+        <span class="mono">{message.topic}</span>
+        <span class="quiet">
+          {preview(message.payload.subarray(0, 512), true)} · QoS {message.qos}{message.retain ? ", retained" : ""} ·{" "}
+          {moment(message.time.toISOString())}
+        </span>
+      </button>
+      {open === message.number && <Payload data={message.payload} size={message.payload.length} />}
+    </li>
+  );
   return (
     <>
       <div class="row row-apart">
@@ -152,23 +168,7 @@ function Messages({ messages, clear }: { messages: Incoming[]; clear: () => void
         <button type="button" class="button button-small" onClick={clear}>Clear</button>
       </div>
       <div class="panel" role="log" aria-label="Messages">
-        <ul class="messages">
-          {messages.map((message) => (
-            <li key={message.number}>
-              <button
-                type="button" class="message-head" aria-expanded={open === message.number}
-                onClick={() => setOpen(open === message.number ? null : message.number)}
-              >
-                <span class="mono">{message.topic}</span>
-                <span class="quiet">
-                  {preview(message.payload.subarray(0, 512), true)} · QoS {message.qos}{message.retain ? ", retained" : ""} ·{" "}
-                  {moment(message.time.toISOString())}
-                </span>
-              </button>
-              {open === message.number && <Payload data={message.payload} size={message.payload.length} />}
-            </li>
-          ))}
-        </ul>
+        <Steady rows={messages}>{(rows) => <ul class="messages">{rows.map(row)}</ul>}</Steady>
       </div>
     </>
   );

@@ -10,6 +10,7 @@ import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import { ConfirmButton } from "../ui/confirm";
 import { OwnTopic } from "../ui/own_names";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
+import { Steady } from "../ui/steady";
 import { Below, ClientLink, NameLink, Table, type Column } from "../ui/table";
 
 const KEPT = 10_000; // steps; the oldest go
@@ -124,6 +125,7 @@ export function TraceScreen({ id }: { id: string }) {
   const matches = (event: TraceEvent) =>
     [event.step.replace("_", " "), event.message, event.client_id, event.topic, event.why].some((each) => each?.includes(text));
   const events = data?.events.filter(matches) ?? [];
+  const steps = (rows: TraceEvent[]) => <Table cards label="Steps" columns={stepColumns(setText)} rows={rows} keyOf={keyOf} />;
   const remove = (
     <ConfirmButton
       needs="DELETE traces/{id}" label="Delete" question="Delete this trace?" text="It ends on all nodes, and its steps are gone."
@@ -154,7 +156,7 @@ export function TraceScreen({ id }: { id: string }) {
           </p>
           {events.length === 0
             ? <Empty>No step so far.</Empty>
-            : <Table cards label="Steps" columns={stepColumns(setText)} rows={events.slice(-SHOWN)} keyOf={keyOf} />}
+            : <Steady key={text} rows={events.slice(-SHOWN)}>{steps}</Steady>}
         </>
       )}
     </>

@@ -10,7 +10,8 @@ import { filled, keyOf, readPage, readPayload, type MessagePage, type MessageSou
 import { useTenant } from "../lib/tenant_scope";
 import { Empty, Field, Loading, Problem, Silent } from "./parts";
 import { Payload } from "./payload";
-import { Pages } from "./table";
+import { Steady } from "./steady";
+import { Pages, publisherName } from "./table";
 
 const PAGE = 20;
 
@@ -119,20 +120,21 @@ export function StoredPayload<Message extends StoredMessage>({ source, message, 
 interface RowsProps<Message> {
   source: MessageSource<Message>;
   messages: Message[];
+  limit?: number; // of the rows that are shown
+  live?: boolean; // new messages arrive at the top; they wait while a row is open
   notes: (message: Message) => (string | null | undefined | false)[];
   actions: (message: Message) => ComponentChildren;
 }
 
 // A row opens to its payload. The keys keep an open dialog with its message while the list moves.
-export function MessageRows<Message extends StoredMessage>({ source, messages, notes, actions }: RowsProps<Message>) {
+export function MessageRows<Message extends StoredMessage>({ source, messages, limit, live, notes, actions }: RowsProps<Message>) {
   const tenant = useTenant();
   const [open, setOpen] = useState<string | null>(null);
-  const keys = messages.map((message) => keyOf(source, message));
   const row = (message: Message, key: string) => {
     if (message.topic === null) {
       return <li key={key} class="message-head"><span class="quiet">QoS 2, received by the client: PUBCOMP is missing</span></li>;
     }
-    const from = message.client_id && `from ${tenant.ownId(message.client_id)}`;
+    const from = message.client_id && `from ${publisherName(tenant.ownId(message.client_id))}`;
     return (
       <li key={key}>
         <button type="button" class="message-head" aria-expanded={open === key} onClick={() => setOpen(open === key ? null : key)}>
@@ -143,6 +145,11 @@ export function MessageRows<Message extends StoredMessage>({ source, messages, n
       </li>
     );
   };
-  const twinsBefore = (index: number) => keys.slice(0, index).filter((key) => key === keys[index]).length;
-  return <ul class="messages panel">{messages.map((message, index) => row(message, `${keys[index]} ${twinsBefore(index)}`))}</ul>;
+  const list = (all: Message[]) => {
+    const shown = all.slice(0, limit);
+    const keys = shown.map((message) => keyOf(source, message));
+    const twinsBefore = (index: number) => keys.slice(0, index).filter((key) => key === keys[index]).length;
+    return <ul class="messages panel">{shown.map((message, index) => row(message, `${keys[index]} ${twinsBefore(index)}`))}</ul>;
+  };
+  return live ? <Steady rows={messages} held={open !== null}>{list}</Steady> : list(messages);
 }

@@ -69,15 +69,18 @@ export function NameLink({ href, name }: { href: string; name: string }) {
   return <a class={name.length <= UNBROKEN ? "mono nowrap" : "mono long-name"} href={href}>{name}</a>;
 }
 
+// A rule or a connector publishes under the id of one of its sessions, such as $connector/alarms/dead.
+export const publisherName = (id: string) => id.replace(/^\$connector\/([^/]+).*$/s, "connector $1");
+
 // The session of a connector or a work queue leads to that screen. A link to a client outside the selected tenant leaves the tenant.
-export function ClientLink({ id }: { id: string | null | undefined }) {
+export function ClientLink({ id, publisher }: { id: string | null | undefined; publisher?: boolean }) {
   const tenant = useTenant();
   if (!id) return <>–</>;
   if (id.startsWith("$stream/")) return <span class="mono">{id}</span>;
   const queue = queueOfSession(id);
   if (queue) return <NameLink href={hashOf("queues", queue, tenant.ownGroup(queue) === queue ? { tenant: "" } : {})} name={id} />;
   const connector = id.match(/^\$connector\/([^/]+)/)?.[1];
-  if (connector) return <NameLink href={hashOf("connectors", connector)} name={id} />;
+  if (connector) return <NameLink href={hashOf("connectors", connector)} name={publisher ? publisherName(id) : id} />;
   return (
     <>
       <NameLink href={hashOf("clients", id, tenantOfId(id) === selectedTenant() ? {} : { tenant: "" })} name={tenant.ownId(id)} />
