@@ -161,3 +161,11 @@ test("a ban that was lifted is no longer a problem", async () => {
   await visit.text("No problem matches.");
   await visit.close();
 });
+
+test("a double click starts one trace", async () => {
+  const visit = await open("#/trace?topic=twice");
+  await visit.page.getByRole("button", { name: "Start" }).evaluate((button) => [button.click(), button.click()]);
+  await visit.title("Trace of topic twice");
+  assert.equal((await read("traces")).traces.length, 1);
+  await visit.close();
+});

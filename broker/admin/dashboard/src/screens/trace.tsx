@@ -2,6 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Trace, TraceEvent, TraceSummary } from "../lib/api_types";
+import { useBusy } from "../lib/busy";
 import { download, jsonFile } from "../lib/download";
 import { duration, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
@@ -35,8 +36,8 @@ function StartForm({ query }: { query: Route["query"] }) {
   const [name, setName] = useState(tenant.ownId(query.client) || tenant.ownTopic(query.topic));
   const [seconds, setSeconds] = useState("600");
   const [error, setError] = useState<unknown>(null);
-  const start = async (event: Event) => {
-    event.preventDefault();
+  const [busy, once] = useBusy();
+  const start = async () => {
     const refusal = kind === "topic" && tenant.topicError(name);
     if (refusal) return setError(refusal);
     const subject = kind === "topic" ? { topic: tenant.wholeFilter(name) } : { client_id: tenant.wholeId(name) };
@@ -47,13 +48,17 @@ function StartForm({ query }: { query: Route["query"] }) {
       setError(refused);
     }
   };
+  const submitted = (event: Event) => {
+    event.preventDefault();
+    void once(start);
+  };
   return (
     <>
-      <form class="filters" onSubmit={start}>
+      <form class="filters" onSubmit={submitted}>
         <Choice id="kind" label="Follow" value={kind} onInput={setKind} options={KINDS} />
         <Field id="name" label={kind === "topic" ? "Topic filter" : "Client id"} value={name} onInput={setName} mono required />
         <Choice id="seconds" label="Duration" value={seconds} onInput={setSeconds} options={DURATIONS} />
-        <button type="submit" class="button button-full">Start</button>
+        <button type="submit" class="button button-full" disabled={busy}>Start</button>
       </form>
       <Problem error={error} />
     </>

@@ -1,6 +1,7 @@
 // A button that asks before it acts. The dialog is the browser's: it keeps the focus and gives it back.
-import { useRef, useState } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { explainError } from "../lib/api";
+import { useBusy } from "../lib/busy";
 import { useAllowed } from "../lib/caller";
 import type { ApiRequest } from "../lib/requests";
 import { complain, tell } from "./toast";
@@ -18,10 +19,9 @@ interface Props {
 
 export function ConfirmButton({ needs, label, question, text, act, done, danger = true, small }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [busy, setBusy] = useState(false);
+  const [busy, once] = useBusy();
   if (!useAllowed(needs)) return null;
-  const run = async () => {
-    setBusy(true);
+  const run = () => once(async () => {
     try {
       tell(await act());
       dialog.current?.close();
@@ -30,8 +30,7 @@ export function ConfirmButton({ needs, label, question, text, act, done, danger 
       complain(explainError(error));
       dialog.current?.close();
     }
-    setBusy(false);
-  };
+  });
   const kind = danger ? "button button-danger" : "button";
   return (
     <>

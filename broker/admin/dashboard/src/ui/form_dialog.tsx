@@ -1,6 +1,7 @@
 // A button that opens a form in a dialog. If the node refuses, the dialog stays open and says why.
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { useBusy } from "../lib/busy";
 import { useAllowed } from "../lib/caller";
 import type { ApiRequest } from "../lib/requests";
 import { Problem } from "./parts";
@@ -18,12 +19,10 @@ interface FormProps {
 
 export function FormDialog({ title, action, danger, waiting, submit, close, children }: FormProps) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [busy, setBusy] = useState(false);
+  const [busy, once] = useBusy();
   const [error, setError] = useState<unknown>(null);
   useEffect(() => dialog.current?.showModal(), []);
-  const run = async (event: Event) => {
-    event.preventDefault();
-    setBusy(true);
+  const run = async () => {
     setError(null);
     try {
       const done = await submit();
@@ -34,11 +33,14 @@ export function FormDialog({ title, action, danger, waiting, submit, close, chil
     } catch (refused) {
       setError(refused);
     }
-    setBusy(false);
+  };
+  const submitted = (event: Event) => {
+    event.preventDefault();
+    void once(run);
   };
   return (
     <dialog ref={dialog} class="form-dialog" aria-label={title} onClose={close}>
-      <form onSubmit={run}>
+      <form onSubmit={submitted}>
         <h2>{title}</h2>
         {children}
         <Problem error={error} />
