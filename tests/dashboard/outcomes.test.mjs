@@ -169,3 +169,12 @@ test("a double click starts one trace", async () => {
   assert.equal((await read("traces")).traces.length, 1);
   await visit.close();
 });
+
+test("the filters Node and Listener say that they leave out offline clients", async () => {
+  await sleeper("away");
+  const visit = await open("#/clients?search=away");
+  await visit.text("last on mq-0, devices");
+  await visit.page.getByLabel("Listener").fill("devices");
+  await visit.text("Node and Listener select only connected clients.");
+  await visit.close();
+});

@@ -14,6 +14,8 @@ import { ProblemTable, useProblems } from "./problems";
 
 const PAGE = 50;
 
+const placeOf = (seen?: Pick<Client, "node" | "listener"> | null) => [seen?.node, seen?.listener].filter(Boolean).join(", ");
+
 // An offline client's row has what was last known of it.
 const columnsOf = (faulty: Set<string>): Column<Client>[] => [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
@@ -34,7 +36,7 @@ const columnsOf = (faulty: Set<string>): Column<Client>[] => [
     cell: (row) => (
       <>
         <span class="mono">{row.address ?? row.last_seen?.address ?? "–"}</span>
-        <Below>{[row.node ?? row.last_seen?.node, row.listener ?? row.last_seen?.listener].filter(Boolean).join(", ")}</Below>
+        <Below>{row.connected ? placeOf(row) : placeOf(row.last_seen) && `last on ${placeOf(row.last_seen)}`}</Below>
       </>
     ),
   },
@@ -100,6 +102,7 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
     <>
       <Title>Clients</Title>
       <Filters route={route} nodes={nodes} />
+      {(node || listener) && connected !== "true" && <p class="quiet">Node and Listener select only connected clients.</p>}
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
