@@ -55,7 +55,7 @@ export function PublishForm({ to, close, command, retained = false, sent }: Prop
     sent?.(id);
     if (retain && payload === "") return `The retained message of ${topic} is deleted, because the payload is empty.`;
     if (missed) return `Sent to ${topic} with QoS 0. ${missed}`;
-    return `Published to ${topic}${answer.no_subscriber ? "; no subscription matches" : ""}.`;
+    return `Published to ${topic}${answer.no_subscriber ? "; no client's subscription matches" : ""}.`;
   };
   const [title, action] = command ? ["Send a command", "Send"] : ["Publish a message", "Publish"];
   return (
