@@ -158,6 +158,8 @@ def differences(old, new, known, path=""):
     old = expected_now(old, path)
     if path == "receivers[].why" and (new, old) in SAME_AS.items():
         return
+    if path == "events[].reason" and old is None and new in ("new session: clean start", "new session: none was stored"):
+        return
     if path in ("room.users", "room.roles"):  # they grow with the machine's memory
         old, new = kind_of(old), kind_of(new)
     if isinstance(old, dict) and isinstance(new, dict):
