@@ -44,9 +44,9 @@ const GROUPS: Record<string, Entry[]> = {
 };
 
 // Rules and Connectors link to the last three, because a longer menu would not fit a laptop's screen.
-export const SCREENS = Object.values(GROUPS).flat().concat([
-  ["sql", "Try SQL", "POST rules/try"], ["definitions", "Definitions", "GET definitions"], ["checks", "Checks", "GET definitions"],
-]);
+export const SCREENS = Object.values(GROUPS).flat()
+  .concat([["sql", "Try SQL", "POST rules/try"], ["definitions", "Definitions", "GET definitions"]])
+  .concat([["checks", "Checks", "GET definitions"]]);
 
 export const screensOf = (caller: Caller | null, entries = SCREENS) => entries.filter(([, , needs]) => allows(caller, needs));
 
