@@ -24,8 +24,8 @@ namespace skein::shard::groups {
 inline std::optional<std::string> FindSuccessor(const Env& env, const ClusterMap& cluster,
                                                 std::string_view group, std::string_view topic) {
   std::optional<std::string> successor;
+  const std::string_view name = routing::ParseFilter(group).share_name;
   if (cluster.has_others()) {
-    const std::string_view name = routing::ParseFilter(group).share_name;
     env.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
       if (filter == group || routing::ParseFilter(filter).share_name != name) return;
       // The workers of a removed queue return to an earlier group when their sessions are loaded.
@@ -33,7 +33,12 @@ inline std::optional<std::string> FindSuccessor(const Env& env, const ClusterMap
       if (routing::GroupTraits::Of(shares).declared || (earlier && !successor)) successor = filter;
     });
   }
-  return successor ? successor : env.declared.SuccessorOf(group);
+  if (!successor) successor = env.declared.SuccessorOf(group);
+  // After a restart no change has been seen, and the queue's session may be offline.
+  const DeclaredQueue* const queue = successor ? nullptr : FindQueue(env.options.queues, name);
+  const bool takes_it = queue != nullptr && !queue->HasGroup(group) &&
+                        routing::TopicMatchesFilter(topic, queue->from);
+  return takes_it ? queue->Group() : successor;
 }
 
 // Gives a job that has left the session `source` the present group of its queue. Returns false if

@@ -4,10 +4,10 @@
 
 #include <array>
 #include <map>
+#include <optional>
 #include <random>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -123,17 +123,42 @@ TEST(RedefinedQueue, AWorkerJoinsItsNewGroupBeforeItLeavesTheOldOne) {
   EXPECT_THAT(first_change, testing::Each(testing::Pair(testing::_, "$share/g/jobs/+")));
 }
 
-// Four jobs are on their way from their publishers' shards to the worker or to the queue.
-class JobsInTransitTest : public ::testing::Test {
- protected:
-  static constexpr NodeNumber kNodes = 3;
-  static constexpr int kJobs = 4;
+// Publishes jobs, and holds back their mail to other shards.
+class JobsOnTheirWay {
+ public:
+  JobsOnTheirWay(Crew* crew, int jobs) : node_(crew->node()) {
+    node_.on_mail = [this](ShardId from, ShardId to, Mail* mail) {
+      if (!std::holds_alternative<ForwardedPublish>(*mail)) return true;
+      letters_.push_back({from, to, std::move(*mail)});
+      return false;
+    };
+    crew->Publish(jobs);
+    node_.on_mail = nullptr;
+    EXPECT_EQ(letters_.size(), jobs);
+  }
 
+  ShardId destination() const { return letters_.front().to; }
+  void Arrive() {
+    for (Letter& letter : letters_)
+      node_.Bring(letter.from, letter.to, std::move(letter.mail));
+  }
+
+ private:
   struct Letter {
     ShardId from = 0;
     ShardId to = 0;
     Mail mail;
   };
+
+  Node& node_;
+  std::vector<Letter> letters_;
+};
+
+// Four jobs are on their way from their publishers' shards to the worker or to the queue.
+class JobsInTransitTest : public ::testing::Test {
+ protected:
+  static constexpr NodeNumber kNodes = 3;
+  static constexpr int kJobs = 4;
 
   // The queue has its session on one node, the worker on the next, the publishers on the third.
   JobsInTransitTest() {
@@ -143,20 +168,10 @@ class JobsInTransitTest : public ::testing::Test {
       crew_["publisher" + std::to_string(key)].shard = publishers_node_;
     crew_.Join("worker");
     crew_.Run(200);
-    crew_.node().on_mail = [this](ShardId from, ShardId to, Mail* mail) {
-      if (!std::holds_alternative<ForwardedPublish>(*mail)) return true;
-      letters_.push_back({from, to, std::move(*mail)});
-      return false;
-    };
-    crew_.Publish(kJobs);
-    crew_.node().on_mail = nullptr;
-    EXPECT_EQ(letters_.size(), kJobs);
+    jobs_.emplace(&crew_, kJobs);
   }
 
-  void Arrive() {
-    for (Letter& letter : letters_)
-      crew_.node().Bring(letter.from, letter.to, std::move(letter.mail));
-  }
+  void Arrive() { jobs_->Arrive(); }
   void ExpectAllDone(const std::string& from) {
     crew_.Run(200);
     Declare(&crew_, {{"g", from}});
@@ -169,7 +184,7 @@ class JobsInTransitTest : public ::testing::Test {
   Crew crew_{Declaring({.nodes = kNodes})};
   const NodeNumber queue_node_ = crew_.node().OwnerOf(crew_.node().PartitionOf("$queue/g"));
   const NodeNumber publishers_node_ = (queue_node_ + 2) % kNodes;
-  std::vector<Letter> letters_;
+  std::optional<JobsOnTheirWay> jobs_;
 };
 
 TEST_F(JobsInTransitTest, FollowAQueueThatIsRemovedAfterTheChange) {
@@ -209,20 +224,38 @@ TEST(RemovedQueueTest, JobsInTransitFollowAWorkerBackToItsFirstFilter) {
   Declare(&crew, {{"g", "jobs/+"}});
   Declare(&crew, {});
   crew.Run(200);
-  std::vector<std::tuple<ShardId, ShardId, Mail>> letters;
-  crew.node().on_mail = [&letters](ShardId from, ShardId to, Mail* mail) {
-    if (!std::holds_alternative<ForwardedPublish>(*mail)) return true;
-    letters.emplace_back(from, to, std::move(*mail));
-    return false;
-  };
-  crew.Publish(4);
-  crew.node().on_mail = nullptr;
-  ASSERT_EQ(letters.size(), 4);
+  JobsOnTheirWay jobs(&crew, 4);
   crew.node().Copy(partition, (owner + 2) % 3);
   crew.node().Give(partition, (owner + 2) % 3);
   crew.Run(200);
-  for (auto& [from, to, mail] : letters)
-    crew.node().Bring(from, to, std::move(mail));
+  jobs.Arrive();
+  crew.Connect("worker");
+  crew.Run(5'000);
+  EXPECT_EQ(crew.acknowledged().size(), 4);
+  EXPECT_EQ(crew.Sorted(), Numbers(1, 4));
+}
+
+// No node has seen the first filter declared, and the queue's own session is offline.
+TEST(RemovedQueueTest, JobsInTransitFollowAWorkerToAQueueThatReturnsAfterARestart) {
+  Crew crew(Declaring({.nodes = 3, .fixed = true}));
+  const NodeNumber queue_node = crew.node().OwnerOf(crew.node().PartitionOf("$queue/g"));
+  const NodeNumber worker_node = (queue_node + 1) % 3;
+  while (crew.node().OwnerOf(crew.node().PartitionOf(crew["worker"].id)) != worker_node)
+    crew["worker"].id += "s";
+  crew["worker"].shard = worker_node;
+  for (int key = 0; key < Crew::kKeys; ++key)
+    crew["publisher" + std::to_string(key)].shard = (queue_node + 2) % 3;
+  crew.Join("worker");
+  crew.Leave("worker");
+  Declare(&crew, {});
+  crew.Run(200);
+  crew.node().Crash();
+  crew.node().Kill(queue_node);
+  crew.Run(200);
+  JobsOnTheirWay jobs(&crew, 4);
+  Declare(&crew, {{"g", "jobs/+"}});
+  crew.Run(200);
+  jobs.Arrive();
   crew.Connect("worker");
   crew.Run(5'000);
   EXPECT_EQ(crew.acknowledged().size(), 4);
@@ -232,8 +265,8 @@ TEST(RemovedQueueTest, JobsInTransitFollowAWorkerBackToItsFirstFilter) {
 TEST_F(JobsInTransitTest, FollowTheirQueueWhenTheirLinkBreaks) {
   Declare(&crew_, {{"g", "jobs/+"}});
   crew_.Run(200);
-  crew_.node().Part(publishers_node_, letters_.front().to);
-  crew_.node().Join(publishers_node_, letters_.front().to);
+  crew_.node().Part(publishers_node_, jobs_->destination());
+  crew_.node().Join(publishers_node_, jobs_->destination());
   ExpectAllDone("jobs/+");
 }
 
