@@ -185,6 +185,14 @@ size_t FaultLog::OwnerAt(size_t partition, TimeMs at) const {
   return std::ranges::find_if(entries_, lasts)->state.partitions[partition].owner;
 }
 
+bool FaultLog::HasLostOwner(size_t partition, Period period) const {
+  return std::ranges::any_of(entries_, [&](const Entry& entry) {
+    const TimeMs since = std::max(entry.period.from, period.from);
+    return entry.period.to >= period.from && since <= period.to &&
+           EndOf(entry.state.partitions[partition].owner, since) <= period.to;
+  });
+}
+
 TimeMs FaultLog::EndOf(size_t node, TimeMs since) const {
   if (entries_.empty() || node >= entries_.front().state.nodes.size()) return kNever;
   for (size_t i = 1; i < entries_.size(); ++i) {

@@ -84,6 +84,8 @@ class FaultLog {
   size_t OwnerAt(size_t partition, TimeMs at) const;
   // Returns when the node's process first ended from `since` on; kNever if it has not.
   TimeMs EndOf(size_t node, TimeMs since) const;
+  // The process of a node ended in the period, after it had owned the partition in the period.
+  bool HasLostOwner(size_t partition, Period period) const;
 
  private:
   struct Entry {

@@ -126,9 +126,8 @@ class Exceptions {
 
   // Only a subscriber that has had the first attempt recognises the repeat.
   bool IsRepeatedToNewSubscriber(const WillJudge::Arrival& arrival) const {
-    const size_t owner = log_.OwnerAt(own_.partition, own_.closed_at);
     return arrival.subscribed_event > own_.closed_event &&
-           log_.EndOf(owner, own_.closed_at) <= arrival.at;
+           log_.HasLostOwner(own_.partition, {own_.closed_at, arrival.at});
   }
 
   const WillJudge::Rules& rules_;
