@@ -17,6 +17,7 @@
 #include <array>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <iostream>
@@ -165,6 +166,9 @@ int RunCatalogs(uint64_t seed, skein::sim::CatalogBug bug, bool trace,
 
 int main(int argc, char** argv) {
   StartAgainWithoutRandomAddresses(argv);
+  // A buffer on the heap would move the tables of a run with --trace.
+  static std::array<char, BUFSIZ> output;
+  std::setvbuf(stdout, output.data(), _IOLBF, output.size());
   skein::sim::WorldOptions options;
   uint64_t runs = 1;
   int64_t seconds = 0;
