@@ -4,7 +4,8 @@
 // on how the bytes are cut, and a flaw is found at its first byte. Framing that a proxy could read
 // in another way is refused. Chunk extensions and trailers are checked and dropped. Thread: pure.
 // Limits: that of SetLimit(); the framing may exceed the data by kSpareFramingBytes. Errors:
-// flaw(), after which the connection must end.
+// flaw(), after which the connection must end. Debian 12 has no llhttp, and its http-parser is no
+// longer maintained.
 #pragma once
 
 #include <cstddef>
