@@ -2,6 +2,7 @@
 import { ask } from "../lib/api";
 import type { Connector, Definition } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
+import { listOf } from "../lib/definitions";
 import { count } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
@@ -21,7 +22,7 @@ const RULE_COLUMNS: Column<Connector>[] = [
   { title: "Error", class: "words", cell: errorOf },
 ];
 
-const textOf = (value: unknown) => value !== undefined && <span class="mono">{[value].flat().join(", ")}</span>;
+const textOf = (value: unknown) => value !== undefined && <span class="mono">{listOf(value).join(", ")}</span>;
 
 const checkColumns = (saved: () => void): Column<Definition>[] => [
   { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("checks", row.name)} name={row.name} /> },

@@ -104,7 +104,7 @@ function SqlTrialForm({ route, opened }: { route: Route; opened?: Revised }) {
   const tenant = useTenant();
   const [latest, setLatest] = useState(opened); // what the next Save changes
   const old = opened?.fields;
-  const watched = old ? String([old.from ?? old.topics].flat()[0]) : route.query.topic;
+  const watched = old ? listOf(old.from ?? old.topics)[0] : route.query.topic;
   const [kind, setKind] = useState(opened?.kind === "checks" ? "require" : "select");
   const stored = latest?.kind === (kind === "select" ? "connectors" : "checks") ? latest : undefined;
   const [text, setText] = useState(String(old?.[kind] ?? route.query.select ?? exampleFor(tenant.topicPrefix)));
