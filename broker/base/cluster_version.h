@@ -22,6 +22,8 @@ inline constexpr uint32_t kNewestClusterVersion = 6;
 inline constexpr uint32_t kQueuePoliciesVersion = 6;
 // Messages may have an mqtt::Identity.
 inline constexpr uint32_t kIdentitiesVersion = 6;
+// A stream's reader is stored with a list of sources.
+inline constexpr uint32_t kStreamSourcesVersion = 6;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -33,6 +35,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kQueuePoliciesVersion, "`order` in stored queues"},
     VersionedFeature{kQueuePoliciesVersion, "`when_full` in stored connectors"},
     VersionedFeature{kIdentitiesVersion, "message ids that a stream's replay keeps"},
+    VersionedFeature{kStreamSourcesVersion, "readers that several streams serve"},
 };
 
 // What a node tells its peers.

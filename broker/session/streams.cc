@@ -1,9 +1,13 @@
 #include "broker/session/streams.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/number_text.h"
 #include "broker/base/typed_text.h"
 #include "skein/entries/v1/entries.pb.h"
@@ -28,14 +32,37 @@ std::optional<StreamMark> DecodeStreamMark(const std::string& value) {
                     in.lowest_ms(), in.highest_ms(), in.closed_at_ms()};
 }
 
-std::string EncodeStreamReader(const StreamReader& reader) {
+StreamReader ReaderOf(std::string stream, std::string filter) {
+  return {.filter = filter, .sources = {{std::move(stream), {std::move(filter)}}}};
+}
+
+std::string StreamNamesOf(const StreamReader& reader) {
+  std::set<std::string> names;
+  for (const StreamSource& source : reader.sources)
+    names.insert(source.stream);
+  return absl::StrJoin(names, ", ");
+}
+
+std::string EncodeStreamReader(const StreamReader& reader, uint32_t cluster_version) {
   entries::v1::StreamReader out;
-  out.set_stream(reader.stream);
+  const auto write_place = [](const StreamSource& source, auto* to) {
+    to->set_stream(source.stream);
+    to->set_life(source.position.life);
+    to->set_next(source.position.next);
+    to->set_since_ms(source.position.since);
+  };
+  if (cluster_version < kStreamSourcesVersion) {
+    write_place(reader.sources.front(), &out);
+  } else {
+    for (const StreamSource& source : reader.sources) {
+      entries::v1::StreamReader::Source* const each = out.add_sources();
+      write_place(source, each);
+      each->mutable_filters()->Add(source.filters.begin(), source.filters.end());
+      each->set_reached_ms(source.reached);
+    }
+  }
   out.set_filter(reader.filter);
   out.set_offset(reader.offset);
-  out.set_life(reader.position.life);
-  out.set_next(reader.position.next);
-  out.set_since_ms(reader.position.since);
   out.set_missed(reader.missed);
   if (reader.replay) {
     out.mutable_replay()->set_since_ms(reader.replay->since);
@@ -50,8 +77,16 @@ std::optional<StreamReader> DecodeStreamReader(std::string_view key,
                                                const std::string& value) {
   entries::v1::StreamReader in;
   if (!in.ParseFromString(value)) return std::nullopt;
-  StreamReader reader{std::string(key), options, in.stream(), in.filter(), in.offset()};
-  reader.position = {in.life(), in.next(), in.since_ms()};
+  StreamReader reader{std::string(key), options, in.filter(), in.offset()};
+  for (const entries::v1::StreamReader::Source& each : in.sources()) {
+    if (each.filters().empty()) return std::nullopt;
+    reader.sources.push_back({each.stream(),
+                              {each.filters().begin(), each.filters().end()},
+                              {each.life(), each.next(), each.since_ms()},
+                              each.reached_ms()});
+  }
+  if (reader.sources.empty())
+    reader.sources.push_back({in.stream(), {in.filter()}, {in.life(), in.next(), in.since_ms()}});
   reader.missed = in.missed();
   if (in.has_replay())
     reader.replay = {in.replay().since_ms(), in.replay().until_ms(), in.replay().end()};

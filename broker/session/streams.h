@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/base/types.h"
 #include "broker/routing/subscription_table.h"
@@ -51,6 +52,20 @@ struct StreamPosition {
   bool operator==(const StreamPosition&) const = default;
 };
 
+// A stream from which a reader gets some of its topics.
+struct StreamSource {
+  std::string stream;
+  std::vector<std::string> filters;  // at least one
+  StreamPosition position = {};
+  TimeMs reached = 0;  // of the last message, or of the offset; 0: not known
+
+  bool has_begun() const { return position.life != 0; }
+  void BeginAt(TimeMs since, TimeMs now) {
+    position = {.since = since};
+    reached = since == kNever ? now : std::max<TimeMs>(since, 1);
+  }
+};
+
 struct StreamReader {
   static constexpr uint64_t kUnknown = UINT64_MAX;
 
@@ -63,22 +78,29 @@ struct StreamReader {
 
   std::string key;  // in the place of a subscription's filter
   routing::SubscriptionOptions options = {};
-  std::string stream = {};
-  std::string filter = {};  // empty: all messages
-  std::string offset = {};  // as the client has written it
-  StreamPosition position = {};
+  std::string filter = {};                 // empty: all messages
+  std::string offset = {};                 // as the client has written it
+  std::vector<StreamSource> sources = {};  // at least one; a replay has exactly one
   // Messages that the client has not been told of yet, or that the replay has skipped; or kUnknown.
   uint64_t missed = 0;
   std::optional<Replay> replay = {};
   uint64_t id = 0;  // names it to the stream's shard while it reads; not stored
 
+  bool has_begun() const { return std::ranges::all_of(sources, &StreamSource::has_begun); }
   void AddMissed(uint64_t messages) { missed += std::min(messages, kUnknown - missed); }
   // A replay that has skipped messages stays after its end, so that operators see their number.
-  bool has_ended() const { return replay && replay->end != 0 && position.next >= replay->end; }
+  bool has_ended() const {
+    return replay && replay->end != 0 && sources.front().position.next >= replay->end;
+  }
 };
 
+// Returns a reader of that stream alone.
+StreamReader ReaderOf(std::string stream, std::string filter = {});
+// Returns the names of the reader's streams, with commas.
+std::string StreamNamesOf(const StreamReader& reader);
+
 // Subscribed::reader, and back. That record has the key and the options.
-std::string EncodeStreamReader(const StreamReader& reader);
+std::string EncodeStreamReader(const StreamReader& reader, uint32_t cluster_version);
 std::optional<StreamReader> DecodeStreamReader(std::string_view key,
                                                const routing::SubscriptionOptions& options,
                                                const std::string& value);

@@ -79,8 +79,11 @@ std::string SessionJson(const session::SessionImage& image, bool pretty) {
   for (const session::StreamReader& reader : image.readers) {
     OrderedJson& each =
         json["readers"].emplace_back(StoredSubscriptionJson(reader.key, reader.options));
-    each["stream"] = reader.stream;
-    each["next_sequence"] = reader.position.next;
+    for (const session::StreamSource& source : reader.sources) {
+      each["sources"].push_back({{"stream", source.stream},
+                                 {"filters", source.filters},
+                                 {"next_sequence", source.position.next}});
+    }
   }
   json["inbound_packet_ids"] = OrderedJson::array();
   for (const session::InboundTaken& taken : image.inbound)

@@ -304,7 +304,7 @@ def test_a_stored_stream_its_reader_and_its_replay_open(tmp_path: pathlib.Path) 
     exported = [json.loads(line) for line in skeinmqctl("store", "export", "--data-dir", tmp_path / "a").stdout.splitlines()]
     assert [each["client_id"] for each in exported if each["type"] == "stream"] == ["$stream/readings"]
     assert max(each["sequence"] for each in exported if each["type"] == "stream_mark") == 1_101
-    assert {each["client_id"]: each["readers"][0]["next_sequence"] for each in exported if "readers" in each} == {
+    assert {each["client_id"]: each["readers"][0]["sources"][0]["next_sequence"] for each in exported if "readers" in each} == {
         "reader": 1_101, "$queue/jobs": 11}
     with deployment:
         node = deployment.start().wait_whole().nodes["a"]

@@ -132,7 +132,7 @@ Result<ops::StreamReplayOrder> BeginOwnReplay(const ApiOptions& api,
                                               const Call<ops::ReplayStream>& call) {
   const ops::ReplayStream::Parameters& asked = call.parameters;
   ASSIGN_OR_RETURN(const std::string target, TargetOfReplay(asked.into));
-  session::StreamReader replay{.stream = asked.name, .filter = asked.filter.value_or("")};
+  session::StreamReader replay = session::ReaderOf(asked.name, asked.filter.value_or(""));
   ASSIGN_OR_RETURN(replay.replay, ReadPeriod(asked));
   if (asked.filter) {
     RETURN_IF_ERROR(CheckMessageFilter(replay.filter, "filter: a topic filter, as plant/+/temp"));
@@ -147,7 +147,7 @@ Result<ops::StreamReplayOrder> CancelOwnReplay(const ApiOptions& api,
                                                const Call<ops::CancelStreamReplay>& call) {
   ASSIGN_OR_RETURN(const std::string target, TargetOfReplay(call.parameters.into));
   if (api.stored == nullptr) return Fail(404, kNoStreams);
-  RETURN_IF_ERROR(api.stored->SetReplay(target, {.stream = call.parameters.name}));
+  RETURN_IF_ERROR(api.stored->SetReplay(target, session::ReaderOf(call.parameters.name)));
   return ops::StreamReplayOrder{api.node->name()};
 }
 

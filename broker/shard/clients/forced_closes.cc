@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/shard/streams/sources.h"
 #include "broker/shard/streams/wish.h"
 
 namespace skein::shard::clients {
@@ -10,7 +11,7 @@ namespace skein::shard::clients {
 void ForcedCloses::OnRedefined(const Definitions& before) {
   if (before.streams == env_.options.streams && before.has_all_queues) return;
   const auto has_just_lost = [&](const session::StreamReader& reader) {
-    const bool had = !before.has_all_queues || FindStream(before.streams, reader.stream) != nullptr;
+    const bool had = !before.has_all_queues || streams::HasStreamIn(before.streams, reader);
     return had && !reader.replay && streams::HasLostStream(env_, reader);
   };
   sessions_.ForEach([&](session::Session& session) {

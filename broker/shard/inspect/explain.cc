@@ -67,7 +67,7 @@ void ExplainRightToHistory(const ShardState& state, const auth::Principal& clien
   const auto verdict = state.permissions.RuleForHistory(client, reader.filter);
   subscriber->allowed = verdict.allowed;
   if (!subscriber->why.empty()) subscriber->why += "; ";
-  subscriber->why += verdict.allowed ? "it reads the stream " + reader.stream
+  subscriber->why += verdict.allowed ? "it reads the stream " + session::StreamNamesOf(reader)
                                      : std::string(streams::kNeedsHistory);
   if (!verdict.allowed) subscriber->rule = RuleText(verdict);
 }

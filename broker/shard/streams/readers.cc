@@ -5,8 +5,8 @@
 #include <tuple>
 #include <utility>
 
-#include "broker/routing/topic.h"
 #include "broker/shard/streams/server.h"
+#include "broker/shard/streams/sources.h"
 #include "broker/shard/streams/wish.h"
 #include "broker/shard/topology/partition_of.h"
 
@@ -14,6 +14,7 @@ namespace skein::shard::streams {
 
 using session::Session;
 using session::StreamReader;
+using session::StreamSource;
 
 namespace {
 
@@ -27,11 +28,8 @@ uint64_t UntakenBytes(const Session& session, const Connection& connection) {
   return std::max<uint64_t>(connection.out.bytes(), outbound == nullptr ? 0 : outbound->bytes());
 }
 
-// For the reader, the stream ends with the page that reaches the seam. Two streams may order the
-// messages of different publishers differently, so older ones can follow in it.
-void CutAtSeam(const Seam& seam, StreamPage* page) {
-  const auto is_beyond = [&seam](const auto& entry) { return MomentOf(entry) >= seam.first; };
-  if (std::erase_if(page->entries, is_beyond) > 0) page->end = page->next.next;
+bool HasMessages(const std::vector<Pull>& pulls) {
+  return std::ranges::any_of(pulls, [](const Pull& pull) { return pull.head() != nullptr; });
 }
 
 std::string TextOfMissed(uint64_t missed) {
@@ -51,27 +49,29 @@ StreamReader* Readers::Find(Session& session, std::string_view key) {
 
 const char* Readers::WhyNoRoom(const Session& session, const StreamReader& reader) const {
   if (session.readers().size() >= kMaxOfSession) return "a session has 100 readers at most";
-  const auto count = counts_.find({reader.stream, KeyOfUser(HolderOfReaders(session))});
-  const bool full = count != counts_.end() && count->second >= kMaxReaders;
+  const UserKey holder = KeyOfUser(HolderOfReaders(session));
+  const bool full = std::ranges::any_of(reader.sources, [&](const StreamSource& source) {
+    const auto count = counts_.find({source.stream, holder});
+    return count != counts_.end() && count->second >= kMaxReaders;
+  });
   return full ? "a user or tenant has 1,000 readers of a stream at most" : nullptr;
 }
 
 void Readers::Add(Session& session, StreamReader reader, Gate* gate) {
   const StreamReader* const known = Find(session, reader.key);
   if (known != nullptr && known->offset == reader.offset &&
-      FindStream(env_.options.streams, known->stream) != nullptr) {
-    reader.stream = known->stream;
-    reader.position = known->position;
+      HasStreamIn(env_.options.streams, *known)) {
+    reader.sources = known->sources;
     reader.missed = known->missed;
   }
   Remove(session, reader.key);
   StreamReader& added = session.notes().readers.emplace_back(std::move(reader));
-  Active& active = Activate(session, &added);
+  Active& active = Activate(session, &added, Choice::For(env_, added));
   Record(session, added, &active);
   if (session.recorded()) gate->lsn = journal_.last();
   if (added.replay) return;
   just_added_.push_back(added.id);
-  if (added.position.life != 0) return;
+  if (added.has_begun()) return;
   const bool first = gate->publication == kNoPublication;
   const PublicationId number = first ? tracker_.Open({}, 0) : gate->publication;
   active.gate = tracker_.Await(number);
@@ -96,70 +96,59 @@ bool Readers::Remove(Session& session, std::string_view key) {
 void Readers::Resume(Session& session) {
   for (StreamReader& reader : session.notes().readers) {
     Rest(reader.id);
-    Activate(session, &reader);
+    Activate(session, &reader, Choice::For(env_, reader));
   }
-}
-
-Readers::Active& Readers::Activate(Session& session, StreamReader* reader) {
-  return Activate(session, reader, Choice::For(env_, *reader), std::nullopt);
 }
 
 Readers::Active& Readers::Activate(Session& session, StreamReader* reader,
-                                   std::optional<Choice> choice, std::optional<Seam> seam) {
-  reader->id = ++last_id_;
+                                   std::optional<Choice> choice) {
+  reader->id = last_id_ + 1;
   const UserKey holder = KeyOfUser(HolderOfReaders(session));
-  const std::string stream = choice ? choice->candidate() : reader->stream;
-  ++counts_[{stream, holder}];
-  Active& active =
-      active_[reader->id] = {{session.slot(), session.token()}, reader->key, stream, holder};
+  Active& active = active_[reader->id] = {{session.slot(), session.token()}, reader->key, holder};
   active.added_at = env_.now;
+  if (choice) {
+    active.pulls.emplace_back(choice->stream());
+  } else {
+    JoinSources(&reader->sources);
+    for (const StreamSource& source : reader->sources)
+      active.pulls.emplace_back(source.stream);
+  }
   active.choice = std::move(choice);
-  active.seam = std::move(seam);
-  Ask(session, *reader, &active);
+  last_id_ += active.pulls.size();
+  for (size_t index = 0; index < active.pulls.size(); ++index) {
+    ++counts_[{active.pulls[index].stream(), holder}];
+    Ask(session, *reader, &active, index);
+  }
   return active;
 }
 
-// It gets a new id, so that a late page of one stream is not taken for another's.
+// It gets new ids, so that a late page of one stream is not taken for another's.
 Readers::Active& Readers::Restart(Session& session, StreamReader* reader,
-                                  std::optional<Choice> choice, std::optional<Seam> seam) {
+                                  std::optional<Choice> choice) {
   Active& last = active_.at(reader->id);
   const publish::Asker gate = std::exchange(last.gate, {});
-  const std::tuple kept(last.added_at, last.suback, last.unrecorded);
+  const std::tuple kept(last.added_at, last.suback, last.unrecorded, last.adapted);
   Rest(reader->id);
-  Active& next = Activate(session, reader, std::move(choice), std::move(seam));
+  Active& next = Activate(session, reader, std::move(choice));
   next.gate = gate;
-  std::tie(next.added_at, next.suback, next.unrecorded) = kept;
+  std::tie(next.added_at, next.suback, next.unrecorded, next.adapted) = kept;
   return next;
 }
 
-void Readers::OnCandidatesPage(Session& session, StreamReader* reader, const StreamPage& page) {
-  Active& active = active_.at(reader->id);
-  if (!active.choice->Judge(page)) return Ask(session, *reader, &active);
-  std::optional<Choice::Result> result = active.choice->Advance(env_.now);
-  if (!result) {
-    Restart(session, reader, active.choice);
-    return;
-  }
-  reader->stream = std::move(result->stream);
-  Restart(session, reader, std::nullopt, std::move(result->seam));
-}
-
-void Readers::CrossSeam(Session& session, StreamReader* reader, const Seam& seam) {
-  reader->stream = seam.successor;
-  reader->position = {.since = seam.since};
-  Record(session, *reader, &Restart(session, reader, std::nullopt));
-}
-
 void Readers::OnRedefined() {
-  const uint64_t newest = last_id_;
-  for (auto each = active_.begin(); each != active_.end() && each->first <= newest;) {
-    const Active& active = (each++)->second;
-    Session* const session = sessions_.Find(active.session);
-    if (session == nullptr) continue;
-    StreamReader* const reader = Find(*session, active.key);
-    std::optional<Choice> choice = Choice::For(env_, *reader);
-    if (choice || active.choice || active.seam) Restart(*session, reader, std::move(choice));
-  }
+  for (auto& [id, active] : active_)
+    active.adapted = false;
+}
+
+bool Readers::Adapt(Session& session, StreamReader* reader, std::optional<size_t> passed) {
+  if (!env_.options.has_all_queues || !cluster_.Serves(session.key)) return false;
+  Active& active = active_.at(reader->id);
+  if (std::exchange(active.adapted, true) && !passed) return false;
+  const Adapted result = AdaptSources(env_, reader, passed);
+  if (result == Adapted::kUnchanged && !active.choice) return false;
+  if (result == Adapted::kReplaced) NoteMissed(session, reader, StreamReader::kUnknown);
+  Record(session, *reader, &Restart(session, reader, Choice::For(env_, *reader)));
+  return true;
 }
 
 void Readers::Rest(uint64_t id) {
@@ -167,9 +156,11 @@ void Readers::Rest(uint64_t id) {
   if (node.empty()) return;
   Active& active = node.mapped();
   OpenGate(&active);
-  mail_.Post(active.asked, StreamRequest{StreamRequest::Kind::kLeave, id, active.stream});
-  const auto count = counts_.find({active.stream, active.holder});
-  if (--count->second == 0) counts_.erase(count);
+  for (const Pull& pull : active.pulls) {
+    mail_.Post(pull.request().to, StreamRequest{StreamRequest::Kind::kLeave, id++, pull.stream()});
+    const auto count = counts_.find({pull.stream(), active.holder});
+    if (--count->second == 0) counts_.erase(count);
+  }
 }
 
 void Readers::OpenGate(Active* active) {
@@ -181,23 +172,23 @@ void Readers::Record(Session& session, const StreamReader& reader, Active* activ
   active->recorded_at = env_.now;
   active->unrecorded = false;
   if (!session.recorded()) return;
-  journal_.Record(session,
-                  session::Subscribed{reader.key, reader.options, {}, EncodeStreamReader(reader)},
+  std::string encoded = EncodeStreamReader(reader, env_.ClusterVersion());
+  journal_.Record(session, session::Subscribed{reader.key, reader.options, {}, std::move(encoded)},
                   nullptr);
 }
 
 void Readers::EndReplay(Session& session, const StreamReader& reader, const char* why) {
   env_.Log(LogLevel::kInfo, "stream.replay_ended",
-           {{"stream", reader.stream},
+           {{"stream", StreamNamesOf(reader)},
             {"into", session.client_id()},
             {"skipped", TextOfMissed(reader.missed)},
             {"text", why}});
   if (reader.missed == 0 || !reader.has_ended()) return Forget(session, reader);
   Active& active = active_.at(reader.id);
-  active.given.reset();
-  active.page = {};
-  mail_.Post(std::exchange(active.asked, {}),
-             StreamRequest{StreamRequest::Kind::kLeave, reader.id, active.stream});
+  Pull& pull = active.pulls.front();
+  pull.Reopen();
+  mail_.Post(std::exchange(pull.request().to, {}),
+             StreamRequest{StreamRequest::Kind::kLeave, reader.id, pull.stream()});
   Record(session, reader, &active);
 }
 
@@ -213,47 +204,66 @@ ShardAddress Readers::OwnerOf(const std::string& stream) const {
       clients::PartitionOf(session::StreamIdOf(stream), env_.options.partitions));
 }
 
-void Readers::Ask(const Session& session, const StreamReader& reader, Active* active) {
+void Readers::Ask(const Session& session, const StreamReader& reader, Active* active,
+                  size_t index) {
   if (reader.has_ended()) return;
-  const DeclaredStream* const stream = FindStream(env_.options.streams, active->stream);
-  const ShardAddress owner = OwnerOf(active->stream);
-  active->asked = stream != nullptr && cluster_.IsUp(owner) ? owner : ShardAddress();
-  active->asked_at = env_.now;
-  if (stream == nullptr) return;
-  StreamRequest request{StreamRequest::Kind::kRead,
-                        reader.id,
-                        active->stream,
-                        reader.filter,
-                        active->PositionOf(reader),
-                        std::string(HolderOfReaders(session))};
-  if (active->given || active->stalled) request.kind = StreamRequest::Kind::kRenew;
-  if (active->given) request.from = active->page.next;
-  mail_.Post(owner, std::move(request));
+  Pull& pull = active->pulls[index];
+  const size_t source = active->choice ? active->choice->source() : index;
+  const bool declared = FindStream(env_.options.streams, pull.stream()) != nullptr;
+  const ShardAddress owner = OwnerOf(pull.stream());
+  Pull::Request& open = pull.request();
+  open.to = declared && cluster_.IsUp(owner) ? owner : ShardAddress();
+  open.at = env_.now;
+  open.from = active->choice ? active->choice->position() : reader.sources[source].position;
+  if (active->pulls.size() > 1 && !pull.at_end()) open.from = Impatient(open.from);
+  if (!declared) return;
+  const bool reads = pull.state() == Pull::State::kAsking;
+  mail_.Post(owner, StreamRequest{reads ? StreamRequest::Kind::kRead : StreamRequest::Kind::kRenew,
+                                  reader.id + index, pull.stream(), FilterToAsk(reader, source),
+                                  pull.holds() ? pull.page().next : open.from,
+                                  std::string(HolderOfReaders(session))});
 }
 
 void Readers::OnPage(StreamPage page) {
-  const auto found = active_.find(page.reader);
-  if (found == active_.end() || found->second.given || found->second.stalled) return;
-  Active& active = found->second;
+  const auto behind = active_.upper_bound(page.reader);
+  if (behind == active_.begin()) return;
+  auto& [id, active] = *std::prev(behind);
+  if (page.reader - id >= active.pulls.size()) return;
+  Pull& pull = active.pulls[page.reader - id];
   Session* const session = sessions_.Find(active.session);
   StreamReader* const reader = session == nullptr ? nullptr : Find(*session, active.key);
-  if (reader == nullptr || reader->has_ended() || page.asked != active.PositionOf(*reader)) return;
+  if (reader == nullptr || reader->has_ended() || pull.state() != Pull::State::kAsking ||
+      page.asked != pull.request().from)
+    return;
   if (page.status == StreamPage::Status::kUnavailable) {
-    active.asked = {};
-  } else if (page.status == StreamPage::Status::kOk && active.choice) {
-    OnCandidatesPage(*session, reader, page);
-  } else if (page.status == StreamPage::Status::kOk) {
-    if (active.seam) CutAtSeam(*active.seam, &page);
-    active.page = std::move(page);
-    active.given = 0;
-    active.page_at = env_.now;
-    with_page_.Push({.tenant = active.holder}, found->first);
-  } else if (!std::exchange(active.warned, true)) {
+    pull.request().to = {};
+  } else if (page.status == StreamPage::Status::kTooManyReaders) {
+    pull.request().refused = true;
+    if (std::exchange(active.warned, true)) return;
     OpenGate(&active);
     if (env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session->client_id()}, env_.now))
       env_.Log(LogLevel::kWarn, "stream.too_many_readers",
-               {{"stream", active.stream}, {"client_id", session->client_id()}});
+               {{"stream", pull.stream()}, {"client_id", session->client_id()}});
+  } else if (active.choice) {
+    OnCandidatesPage(*session, reader, page);
+  } else {
+    if (!page.entries.empty()) active.page_at = env_.now;
+    pull.Hold(std::move(page));
+    Enqueue(id);
   }
+}
+
+void Readers::OnCandidatesPage(Session& session, StreamReader* reader, const StreamPage& page) {
+  Active& active = active_.at(reader->id);
+  if (!active.choice->Judge(env_, page, reader)) return Ask(session, *reader, &active, 0);
+  if (!active.choice->Advance()) active.choice.reset();
+  Restart(session, reader, std::move(active.choice));
+}
+
+void Readers::Enqueue(uint64_t id) {
+  const auto found = active_.find(id);
+  if (found != active_.end() && !std::exchange(found->second.queued, true))
+    with_page_.Push({.tenant = found->second.holder}, id);
 }
 
 // Stalled readers come first, or the pages of their session's other readers would take all room.
@@ -274,10 +284,8 @@ bool Readers::Run() {
     }
   }
   moved |= left_ != before || !with_page_.empty();
-  for (const uint64_t id : waiting) {
-    if (const auto found = active_.find(id); found != active_.end())
-      with_page_.Push({.tenant = found->second.holder}, id);
-  }
+  for (const uint64_t id : waiting)
+    Enqueue(id);
   return moved;
 }
 
@@ -295,24 +303,25 @@ void Readers::CountToPace(const Session& session, UserKey holder, uint64_t bytes
   paces_[holder].Take(bytes, std::max<uint64_t>(per_second, 1), env_.now);
 }
 
-bool Readers::KeepPage(const Session& session, const StreamReader& reader, Active* active) {
+bool Readers::KeepPages(const Session& session, const StreamReader& reader, Active* active) {
   const auto known = stalls_.find(session.token());
   const bool no_room = !feeder_.HasRoom(session, reader.options.qos);
   const bool hopeless = no_room && known != stalls_.end() && known->second.no_room;
   const bool waits_for_pace = !no_room && !KeepsPace(active->holder);
   const TimeMs hold_ms = waits_for_pace ? 4 * kHoldMs : kHoldMs;
-  if (reader.replay || active->page.entries.empty() ||
+  if (reader.replay || !HasMessages(active->pulls) ||
       (!hopeless && env_.now < active->page_at + hold_ms))
     return true;
   Stall& stall = stalls_[session.token()];
   std::erase_if(stall.readers, [this](uint64_t id) { return !active_.contains(id); });
-  stall.readers.push_back(reader.id);
+  if (std::ranges::count(stall.readers, reader.id) == 0) stall.readers.push_back(reader.id);
   stall.no_room = no_room;
-  active->stalled = true;
-  active->given.reset();
-  active->page = {};
-  Ask(session, reader, active);
-  return false;
+  for (size_t index = 0; index < active->pulls.size(); ++index) {
+    if (active->pulls[index].head() == nullptr) continue;
+    active->pulls[index].Stall();
+    Ask(session, reader, active, index);
+  }
+  return std::ranges::any_of(active->pulls, &Pull::holds);
 }
 
 bool Readers::ResumeStalled(Stall* stall) {
@@ -326,16 +335,21 @@ bool Readers::ResumeStalled(Stall* stall) {
   stall->readers.pop_front();
   stall->next_at = env_.now + kHoldMs;
   stall->no_room = false;
-  active.stalled = false;
-  Ask(*session, *reader, &active);
+  for (size_t index = 0; index < active.pulls.size(); ++index) {
+    if (active.pulls[index].state() != Pull::State::kStalled) continue;
+    active.pulls[index].Reopen();
+    Ask(*session, *reader, &active, index);
+  }
   return true;
 }
 
 void Readers::Weigh(Tally* memory) const {
   for (const auto& [id, active] : active_) {
     uint64_t bytes = 0;
-    for (const StreamPage::Entry& entry : active.page.entries)
-      bytes += entry.message->cost();
+    for (const Pull& pull : active.pulls) {
+      for (const StreamPage::Entry& entry : pull.page().entries)
+        bytes += entry.message->cost();
+    }
     if (bytes > 0) memory->Add(active.holder, bytes);
   }
 }
@@ -345,7 +359,7 @@ void Readers::NoteMissed(const Session& session, StreamReader* reader, uint64_t 
   if (!env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session.client_id()}, env_.now))
     return;
   env_.Log(LogLevel::kWarn, "stream.reader_passed",
-           {{"stream", reader->stream},
+           {{"stream", StreamNamesOf(*reader)},
             {"client_id", session.client_id()},
             {"missed", TextOfMissed(missed)}});
 }
@@ -355,48 +369,61 @@ bool Readers::HandOn(uint64_t id) {
   Session* const session = found == active_.end() ? nullptr : sessions_.Find(found->second.session);
   if (session == nullptr) return false;
   Active& active = found->second;
+  active.queued = false;
   StreamReader& reader = *Find(*session, active.key);
-  if (!cluster_.Serves(session->key)) return KeepPage(*session, reader, &active);
+  if (!cluster_.Serves(session->key)) return KeepPages(*session, reader, &active);
+  if (Adapt(*session, &reader)) return false;
   if (const auto stall = stalls_.find(session->token()); stall != stalls_.end())
     stall->second.next_at = 0;
-  StreamPage& page = active.page;
-  if (!page.entries.empty() && !reader.replay && session->connected()) {
+  if (HasMessages(active.pulls) && !reader.replay && session->connected()) {
     const Connection& connection = connections_[session->connection];
     if (connection.held != nullptr && connection.held->Waits(active.suback))
-      return KeepPage(*session, reader, &active);
+      return KeepPages(*session, reader, &active);
   }
-  if (page.missed > 0) NoteMissed(*session, &reader, page.missed);
-  if (reader.replay && reader.replay->end == 0) reader.replay->end = page.end;
-  const size_t before = *active.given;
-  for (size_t& at = *active.given; at < page.entries.size() && left_ > 0; ++at, --left_) {
-    if (!KeepsPace(active.holder)) break;
-    const StreamPage::Entry& entry = page.entries[at];
-    const bool given = reader.replay ? entry.sequence >= reader.replay->end ||
-                                           feeder_.Refill(*session, &reader, entry)
-                                     : feeder_.GiveToClient(*session, &reader, entry);
-    if (!given) break;
-    if (!reader.replay) CountToPace(*session, active.holder, entry.message->cost());
-    reader.position = {page.next.life, entry.sequence + 1};
+  if (reader.replay && reader.replay->end == 0) reader.replay->end = active.pulls[0].page().end;
+  for (size_t index = 0; index < active.pulls.size(); ++index) {
+    const uint64_t missed = active.pulls[index].page().missed;
+    if (missed > 0 && Adapt(*session, &reader, index)) return false;
   }
-  const bool moved = *active.given > before || page.asked.life == 0 || page.missed > 0;
-  if (*active.given == page.entries.size() && active.seam && page.next.next >= page.end) {
-    CrossSeam(*session, &reader, *active.seam);
-    return false;
-  }
-  if (*active.given == page.entries.size()) {
-    active.unrecorded |= std::exchange(reader.position, page.next) != page.next;
-    active.given.reset();
-    page = {};
+  bool moved = GiveMessages(*session, &reader, &active);
+  for (size_t index = 0; index < active.pulls.size(); ++index) {
+    Pull& pull = active.pulls[index];
+    if (!pull.holds() || pull.head() != nullptr) continue;
+    const StreamPage& page = pull.page();
+    moved |= page.asked.life == 0 || page.missed > 0;
+    if (page.missed > 0) NoteMissed(*session, &reader, page.missed);
+    active.unrecorded |= std::exchange(reader.sources[index].position, page.next) != page.next;
+    pull.Reopen();
+    Ask(*session, reader, &active, index);
   }
   if (reader.has_ended()) {
     EndReplay(*session, reader, reader.missed > 0 ? "it has skipped messages" : "it is complete");
     return false;
   }
   if (moved) Record(*session, reader, &active);
-  OpenGate(&active);
-  if (active.given) return left_ <= 0 || KeepPage(*session, reader, &active);
-  Ask(*session, reader, &active);
-  return false;
+  if (reader.has_begun()) OpenGate(&active);
+  return HasMessages(active.pulls) && (left_ <= 0 || KeepPages(*session, reader, &active));
+}
+
+bool Readers::GiveMessages(Session& session, StreamReader* reader, Active* active) {
+  const int before = left_;
+  for (; left_ > 0 && KeepsPace(active->holder); --left_) {
+    const std::optional<size_t> index = NextInTime(active->pulls);
+    if (!index) break;
+    Pull& pull = active->pulls[*index];
+    const StreamPage::Entry& entry = *pull.head();
+    if (reader->replay) {
+      if (entry.sequence < reader->replay->end && !feeder_.Refill(session, reader, entry)) break;
+    } else if (BelongsTo(env_, *reader, *index, entry.message->topic())) {
+      if (!feeder_.GiveToClient(session, reader, entry)) break;
+      CountToPace(session, active->holder, entry.message->cost());
+    }
+    StreamSource& source = reader->sources[*index];
+    source.position = {pull.page().next.life, entry.sequence + 1};
+    source.reached = entry.time;
+    pull.Pop();
+  }
+  return left_ != before;
 }
 
 // The pace begins anew for a holder whose clients have taken most of what they were given.
@@ -424,9 +451,11 @@ void Readers::Review(uint64_t id) {
   const bool gone = !reader.replay && !session->connected();
   // The stream does not answer, so "latest" has to be told by the clock.
   if (gone || env_.now >= active.added_at + StreamRequest::kRepeatMs || active.warned) {
-    if (reader.position.since == kNever && !active.given) {
-      reader.position.since = active.added_at;
-      active.asked = {};
+    for (size_t index = 0; index < reader.sources.size(); ++index) {
+      session::StreamPosition& position = reader.sources[index].position;
+      if (position.since != kNever || (!active.choice && active.pulls[index].holds())) continue;
+      position.since = active.added_at;
+      if (!active.choice) active.pulls[index].request().to = {};
       Record(*session, reader, &active);
     }
     OpenGate(&active);
@@ -435,26 +464,15 @@ void Readers::Review(uint64_t id) {
     Record(*session, reader, &active);
   if (gone) return Rest(id);
   if (reader.replay && env_.options.has_all_queues && cluster_.Serves(session->key) &&
-      FindStream(env_.options.streams, reader.stream) == nullptr)
+      !HasStreamIn(env_.options.streams, reader))
     return reader.has_ended() ? Forget(*session, reader) : EndReplay(*session, reader, kStreamGone);
-  if (!reader.replay && FollowSuccessor(*session, &reader)) return;
-  if (active.asked != OwnerOf(active.stream) || !cluster_.IsUp(active.asked) ||
-      env_.now >= active.asked_at + StreamRequest::kRepeatMs)
-    Ask(*session, reader, &active);
-}
-
-bool Readers::FollowSuccessor(Session& session, StreamReader* reader) {
-  if (!env_.options.has_all_queues || !cluster_.Serves(session.key) ||
-      FindStream(env_.options.streams, reader->stream) != nullptr)
-    return false;
-  const std::vector<std::string> successors = StreamsFor(env_, reader->filter);
-  if (successors.empty()) return false;
-  NoteMissed(session, reader, StreamReader::kUnknown);
-  Rest(reader->id);
-  reader->stream = successors.front();
-  reader->position = {};
-  Record(session, *reader, &Activate(session, reader));
-  return true;
+  if (Adapt(*session, &reader)) return;
+  for (size_t index = 0; index < active.pulls.size(); ++index) {
+    const Pull::Request& open = active.pulls[index].request();
+    if (open.to != OwnerOf(active.pulls[index].stream()) || !cluster_.IsUp(open.to) ||
+        env_.now >= open.at + StreamRequest::kRepeatMs)
+      Ask(*session, reader, &active, index);
+  }
 }
 
 std::vector<Readers::Progress> Readers::replays() {
@@ -463,8 +481,9 @@ std::vector<Readers::Progress> Readers::replays() {
     Session* const session = sessions_.Find(active.session);
     if (session == nullptr || session->of_client()) continue;
     const StreamReader& reader = *Find(*session, active.key);
-    const uint64_t left = reader.replay->end - std::min(reader.replay->end, reader.position.next);
-    all.push_back({reader.stream, session->client_id(), left, reader.missed});
+    const StreamSource& source = reader.sources.front();
+    const uint64_t left = reader.replay->end - std::min(reader.replay->end, source.position.next);
+    all.push_back({source.stream, session->client_id(), left, reader.missed});
   }
   return all;
 }

@@ -1,12 +1,12 @@
 // The sessions of this shard that read a stream: clients, and the targets of replays.
 //
-// Purpose: each reader pulls one page at a time from its stream's shard, and Feeder hands the
-// messages on. The position is recorded in the commit that has those messages, so after a crash a
-// durable reader repeats at most what was in flight. A client's reader that cannot hand on its page
-// within kHoldMs is *stalled*: it drops the page, and asks again when its session has room. So a
-// slow client holds no page, and its holder's other readers go on. Thread: confined to the shard.
-// Limits: kMessagesATurn for all readers, whose holders take turns; kMaxOfSession; kMaxReaders of
-// each stream and holder; a holder's pace while memory is half used.
+// Purpose: each reader pulls one page at a time from the shard of each of its sources, and Feeder
+// hands the messages on. The positions are recorded in the commit that has those messages, so after
+// a crash a durable reader repeats at most what was in flight. A client's reader that cannot hand
+// on its pages within kHoldMs is *stalled*: it drops them, and asks again when its session has
+// room. So a slow client holds no page, and its holder's other readers go on. Thread: confined to
+// the shard. Limits: kMessagesATurn for all readers, whose holders take turns; kMaxOfSession;
+// kMaxReaders of each stream and holder; a holder's pace while memory is half used.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/streams/choice.h"
 #include "broker/shard/streams/feeder.h"
+#include "broker/shard/streams/pull.h"
 #include "broker/shard/topology/holdings.h"
 
 namespace skein::shard::streams {
@@ -51,7 +52,7 @@ class Readers
   bool Remove(session::Session& session, std::string_view key);
   // The session's client is back, or its replays have been loaded.
   void Resume(session::Session& session);
-  // The declared streams have changed, so another may serve a reader better.
+  // The declared streams have changed, so the readers' sources may have to.
   void OnRedefined();
 
   void OnPage(StreamPage page);
@@ -75,27 +76,20 @@ class Readers
   struct Active {
     SessionRef session;
     std::string key;
-    std::string stream;  // that is asked
     UserKey holder = 0;
-    StreamPage page = {};  // is being handed on while `given` has a value
-    std::optional<size_t> given = {};
-    TimeMs page_at = 0;
-    bool stalled = false;
-    ShardAddress asked = {};  // none: the last request was refused
-    TimeMs asked_at = 0;
+    // One for each source, or one for the choice. The streams know them by StreamReader::id plus
+    // their index.
+    std::vector<Pull> pulls = {};
+    std::optional<Choice> choice = {};
+    bool adapted = false;  // its sources fit the declared streams
+    bool queued = false;   // in `with_page_`
+    TimeMs page_at = 0;    // of the last page with messages
     TimeMs recorded_at = 0;
     bool unrecorded = false;
     bool warned = false;
-    publish::Asker gate = {};  // of its SUBACK, until the first answer
+    publish::Asker gate = {};  // of its SUBACK, until all sources have begun
     TimeMs added_at = 0;
     uint64_t suback = 0;
-    std::optional<Choice> choice = {};  // while several streams might serve it
-    std::optional<Seam> seam = {};
-
-    session::StreamPosition PositionOf(const session::StreamReader& reader) const {
-      if (choice) return choice->position();
-      return seam ? Impatient(reader.position) : reader.position;
-    }
   };
 
   // The stalled readers of one session. They ask one after the other, so that room for one message
@@ -106,37 +100,39 @@ class Readers
     bool no_room = false;  // since a reader last stalled
   };
 
-  Active& Activate(session::Session& session, session::StreamReader* reader);
   Active& Activate(session::Session& session, session::StreamReader* reader,
-                   std::optional<Choice> choice, std::optional<Seam> seam);
-  // These three end the reader's Active, and make a new one.
+                   std::optional<Choice> choice);
+  // Ends the reader's Active, and makes a new one.
   Active& Restart(session::Session& session, session::StreamReader* reader,
-                  std::optional<Choice> choice, std::optional<Seam> seam = {});
-  void OnCandidatesPage(session::Session& session, session::StreamReader* reader,
-                        const StreamPage& page);
-  void CrossSeam(session::Session& session, session::StreamReader* reader, const Seam& seam);
+                  std::optional<Choice> choice);
+  // Returns true if it has restarted the reader. passed: see AdaptSources().
+  bool Adapt(session::Session& session, session::StreamReader* reader,
+             std::optional<size_t> passed = {});
   void Rest(uint64_t id);
   ShardAddress OwnerOf(const std::string& stream) const;
-  void Ask(const session::Session& session, const session::StreamReader& reader, Active* active);
+  void Ask(const session::Session& session, const session::StreamReader& reader, Active* active,
+           size_t index);
+  void OnCandidatesPage(session::Session& session, session::StreamReader* reader,
+                        const StreamPage& page);
+  void Enqueue(uint64_t id);
   void Record(session::Session& session, const session::StreamReader& reader, Active* active);
   void OpenGate(Active* active);
   void NoteMissed(const session::Session& session, session::StreamReader* reader, uint64_t missed);
-  // Returns true if the page is not used up.
+  // Returns true if the reader still holds a page.
   bool HandOn(uint64_t id);
+  // Returns true if it has given or skipped a message.
+  bool GiveMessages(session::Session& session, session::StreamReader* reader, Active* active);
   // Returns false if the holder's readers are ahead of their pace.
   bool KeepsPace(UserKey holder) const;
   void CountToPace(const session::Session& session, UserKey holder, uint64_t bytes);
-  // The page cannot be handed on now. Returns false if the reader has dropped it and is stalled.
-  bool KeepPage(const session::Session& session, const session::StreamReader& reader,
-                Active* active);
+  // The pages cannot be handed on now. Returns false if the reader has dropped them and is stalled.
+  bool KeepPages(const session::Session& session, const session::StreamReader& reader,
+                 Active* active);
   // Returns true if a reader has asked again.
   bool ResumeStalled(Stall* stall);
   void EndReplay(session::Session& session, const session::StreamReader& reader, const char* why);
   void Forget(session::Session& session, const session::StreamReader& reader);
   void Review(uint64_t id);
-  // Returns true if the reader's stream is no longer declared, and it begins another with its
-  // topics.
-  bool FollowSuccessor(session::Session& session, session::StreamReader* reader);
 
   Feeder& feeder_;
   publish::AckTracker& tracker_;

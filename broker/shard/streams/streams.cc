@@ -44,11 +44,12 @@ void Streams::OnRestored(session::Session* session) {
 }
 
 absl::Status Streams::SetReplay(const std::string& target, session::StreamReader replay) {
-  const DeclaredStream* const stream = FindStream(env_.options.streams, replay.stream);
+  session::StreamSource& source = replay.sources.front();
+  const DeclaredStream* const stream = FindStream(env_.options.streams, source.stream);
   session::Session* const session = sessions_.Find(target);
   if (session != nullptr && !cluster_.Serves(session->key))
     return absl::UnavailableError("the target is moving");
-  replay.key = "$replay/" + replay.stream;
+  replay.key = "$replay/" + source.stream;
   if (!replay.replay) {
     if (session == nullptr || !readers_.Remove(*session, replay.key))
       return absl::NotFoundError("no replay of this stream into this target is under way");
@@ -76,7 +77,7 @@ absl::Status Streams::SetReplay(const std::string& target, session::StreamReader
   if (earlier != nullptr && !earlier->has_ended())
     return absl::FailedPreconditionError("a replay of this stream into this target is under way");
   readers_.Remove(*session, replay.key);
-  replay.position.since = replay.replay->since;
+  source.BeginAt(replay.replay->since, env_.now);
   Gate unused;
   readers_.Add(*session, std::move(replay), &unused);
   return absl::OkStatus();

@@ -10,7 +10,7 @@
 #include "broker/mqtt/codec.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/kernel/mount.h"
-#include "broker/shard/streams/choice.h"
+#include "broker/shard/streams/sources.h"
 
 namespace skein::shard::streams {
 namespace {
@@ -26,38 +26,35 @@ bool IsMisspeltSince(std::string_view typed) {
   return (group.starts_with('$') && group != "$queue") || group.starts_with("since:");
 }
 
-// Both set the reader's stream, and return the flaw, if any. See Choice for several streams.
-std::string ChooseStream(const Env& env, session::StreamReader* reader) {
-  const std::vector<std::string> streams = StreamsFor(env, reader->filter);
-  if (streams.empty()) {
-    const auto keeps_some = [reader](const DeclaredStream& stream) {
-      return KeepsSome(stream, reader->filter);
-    };
-    return std::ranges::any_of(env.options.streams, keeps_some)
-               ? "several streams keep parts of this filter; subscribe to each part"
-               : "no stream keeps topics of this filter";
-  }
-  reader->stream = streams.front();
-  return {};
+// Both set the reader's sources, and return the flaw, if any.
+std::string FindStreams(const Env& env, TimeMs since, session::StreamReader* reader) {
+  PlanSources(env, since, reader);
+  if (!reader->sources.empty()) return {};
+  return Coverage(env, reader->filter).Parts().empty()
+             ? "no stream keeps topics of this filter"
+             : "several streams keep parts of this filter; that needs cluster version 6";
 }
 
 // filter: as typed; empty: the stream's own.
-std::string NameStream(const DeclaredStream* stream, std::string_view prefix,
-                       std::string_view filter, session::StreamReader* reader) {
+std::string NameStream(const Env& env, std::string_view name, std::string_view prefix,
+                       std::string_view filter, TimeMs since, session::StreamReader* reader) {
+  const DeclaredStream* const stream = FindStream(env.options.streams, name);
   const bool everything = filter.empty() && prefix.empty();
   if (stream == nullptr || (!everything && !KeepsSome(*stream, reader->filter)))
     return "no stream of this name keeps such topics";
-  reader->stream = stream->name;
-  if (filter.empty() && stream->from.size() == 1 && stream->from[0].starts_with(prefix))
-    reader->filter = stream->from[0];
+  const bool own =
+      filter.empty() && stream->from.size() == 1 && stream->from[0].starts_with(prefix);
+  *reader = session::ReaderOf(stream->name, own ? stream->from[0] : reader->filter);
+  reader->sources.front().BeginAt(since, env.now);
   return {};
 }
 
 }  // namespace
 
 bool HasLostStream(const Env& env, const session::StreamReader& reader) {
-  return env.options.has_all_queues && FindStream(env.options.streams, reader.stream) == nullptr &&
-         StreamsFor(env, reader.filter).empty();
+  if (!env.options.has_all_queues || HasStreamIn(env.options.streams, reader)) return false;
+  session::StreamReader adapted = reader;
+  return AdaptSources(env, &adapted) == Adapted::kUnchanged;
 }
 
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
@@ -99,11 +96,9 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
     wish.flaw = "the filter is not valid";
   } else {
     wish.reader.filter = std::string(prefix).append(filter.empty() ? "#" : filter);
-    wish.flaw =
-        name ? NameStream(FindStream(env.options.streams, *name), prefix, filter, &wish.reader)
-             : ChooseStream(env, &wish.reader);
+    wish.flaw = name ? NameStream(env, *name, prefix, filter, *since, &wish.reader)
+                     : FindStreams(env, *since, &wish.reader);
     wish.reader.offset = *offset;
-    wish.reader.position.since = *since;
   }
   return wish;
 }

@@ -24,7 +24,7 @@ struct Wish {
 
 inline constexpr char kStreamGone[] = "its stream is no longer declared";
 
-// Returns true if neither the client's stream is declared, nor another one that serves its filter.
+// Returns true if neither a stream of the reader is declared, nor another that serves its filter.
 bool HasLostStream(const Env& env, const session::StreamReader& reader);
 
 // typed: the filter as the client has sent it. Returns nothing for an ordinary subscription. A

@@ -24,7 +24,9 @@ class StreamReplayTest : public testing::Test {
     scene_.Pass(1'000);
   }
   absl::Status Begin(const std::string& target, session::StreamReader::Replay period = {}) {
-    absl::Status status = streams().SetReplay(target, {.stream = "past", .replay = period});
+    session::StreamReader replay = session::ReaderOf("past");
+    replay.replay = period;
+    absl::Status status = streams().SetReplay(target, replay);
     scene_.node().Settle();
     return status;
   }
@@ -66,7 +68,7 @@ TEST_F(StreamReplayTest, GoesOnAfterACrash) {
 
 TEST_F(StreamReplayTest, StaysCancelledAfterACrash) {
   ASSERT_TRUE(Begin("$queue/jobs").ok());
-  EXPECT_TRUE(streams().SetReplay("$queue/jobs", {.stream = "past"}).ok());
+  EXPECT_TRUE(streams().SetReplay("$queue/jobs", session::ReaderOf("past")).ok());
   scene_.node().Settle();
   scene_.node().Crash();
   scene_.Pass(1'000);

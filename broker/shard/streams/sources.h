@@ -1,0 +1,74 @@
+// Which streams serve a reader's filter (docs/adr/0076).
+//
+// Purpose: divides the filter among the streams by topic. Each stream has a topic's messages from
+// some time until now, so the stream that reaches furthest back has all that the others have.
+// Invariant: a kept topic belongs to the reader's first source that has a matching filter, and
+// whose stream keeps it. New sources come last. So a new stream or filter takes no topic from the
+// stream that serves it, and causes neither a gap nor a repeat. Thread: confined to the shard.
+// Limits: quadratic in the declared filters that overlap the reader's; kMaxParts. A replay, a
+// reader that names its stream, and all readers below kStreamSourcesVersion have one source.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/session/streams.h"
+#include "broker/shard/kernel/env.h"
+
+namespace skein::shard::streams {
+
+// Returns true if the stream keeps some topics of the filter.
+bool KeepsSome(const DeclaredStream& stream, std::string_view filter);
+
+// Returns true if the reader is a replay, or its client has named the stream.
+bool HasNamedStream(const Env& env, const session::StreamReader& reader);
+
+// What the declared streams keep of one filter.
+class Coverage {
+ public:
+  // Beyond so many parts, the topics that two filters have in common get no part of their own.
+  static constexpr size_t kMaxParts = 256;
+
+  Coverage(const Env& env, std::string_view filter);
+
+  // Returns the kept filters, and what they have in common. A part comes before those that contain
+  // it, so all streams that keep a topic keep its first matching part.
+  std::vector<std::string> Parts() const;
+  // Returns the streams that keep all that is kept of the part. Those that keep most of the whole
+  // filter come first, and then those with the longest max_age and the largest max_bytes.
+  std::vector<std::string> KeepersOf(std::string_view part) const;
+
+ private:
+  std::vector<const DeclaredStream*> streams_;
+  std::vector<std::string> kept_;
+};
+
+// Gives a new reader its sources. It gets none if the streams cannot serve its filter.
+void PlanSources(const Env& env, TimeMs since, session::StreamReader* reader);
+
+enum class Adapted {
+  kUnchanged,
+  kExtended,  // by topics that no source had
+  kReplaced,  // another stream continues some topics from a time, which is not exact
+};
+// Makes the sources fit the declared streams. A reader keeps its last sources if nothing can
+// replace them. passed: a source that retention has passed; it goes if other streams may have more.
+Adapted AdaptSources(const Env& env, session::StreamReader* reader,
+                     std::optional<size_t> passed = {});
+
+// Unites sources that would begin at the same place, unless that gives a topic to another stream.
+void JoinSources(std::vector<session::StreamSource>* sources);
+
+// Returns the filter with which the source's stream is asked.
+const std::string& FilterToAsk(const session::StreamReader& reader, size_t source);
+// Returns true if a topic that matches FilterToAsk() belongs to the source.
+bool BelongsTo(const Env& env, const session::StreamReader& reader, size_t source,
+               std::string_view topic);
+
+// Returns true if one of the reader's streams is among those.
+bool HasStreamIn(const std::vector<DeclaredStream>& streams, const session::StreamReader& reader);
+
+}  // namespace skein::shard::streams

@@ -1,0 +1,266 @@
+// Which streams serve a reader.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <random>
+
+#include "broker/routing/topic.h"
+#include "tests/unit/shard/streams/stream_scene.h"
+
+namespace skein::shard::streams {
+namespace {
+
+using testing::ElementsAre;
+
+class StreamSourcesTest : public testing::Test {
+ protected:
+  explicit StreamSourcesTest(uint32_t cluster_version = kNewestClusterVersion)
+      : scene_([cluster_version] {
+          NodeOptions options = WithStream(100'000'000, 3'600);
+          options.cluster_version = cluster_version;
+          return options;
+        }()) {}
+
+  // Replaces a stream with that name. Without filters, it only removes it.
+  void Declare(const std::string& name, const std::vector<std::string>& from,
+               uint32_t max_age_seconds = 0) {
+    scene_.node().Advance(1'000);
+    scene_.node().Redefine([&](Definitions* all) {
+      std::erase_if(all->streams, [&](const DeclaredStream& each) { return each.name == name; });
+      if (!from.empty())
+        all->streams.insert(all->streams.begin(), {name, from, max_age_seconds, 200'000'000});
+    });
+    scene_.Pass(1'000);
+  }
+  void Publish(const std::string& topic, int count) {
+    scene_.node().Advance(10);
+    scene_.Publish({topic, count});
+  }
+  void PassTwoHours() {
+    for (int hour = 0; hour < 2; ++hour) {
+      scene_.node().Advance(3'600'000);
+      scene_.Pass(1'000);
+    }
+  }
+  void Begin(StreamClient* reader, const std::string& filter) {
+    scene_.Connect(reader);
+    EXPECT_EQ(scene_.Subscribe(reader, filter, "earliest"), 1);
+  }
+  std::vector<int> ReadOn(StreamClient* reader) {
+    if (!reader->open()) scene_.Connect(reader);
+    scene_.Pass(1'000);
+    return scene_.ReadNumbers(reader);
+  }
+
+  StreamScene scene_;
+};
+
+TEST_F(StreamSourcesTest, AShorterStreamHidesNoPast) {
+  Publish("t/a", 3);
+  Declare("debug", {"t/#"}, 60);
+  EXPECT_EQ(scene_.Past("t/a"), Numbers(1, 3));
+}
+
+TEST_F(StreamSourcesTest, ALongerStreamHidesNoPastAndServesOnceItHasMore) {
+  Publish("t/a", 3);
+  Declare("longer", {"t/+"});
+  Publish("t/b", 2);
+  EXPECT_EQ(scene_.Past("t/a"), Numbers(1, 3));
+  EXPECT_EQ(scene_.Past("t/+", "24h"), Numbers(1, 5));
+  PassTwoHours();
+  Publish("t/b", 1);
+  EXPECT_EQ(scene_.Past("t/+", "24h"), Numbers(4, 6));
+}
+
+TEST_F(StreamSourcesTest, TheOnlyStreamServesAWiderFilter) {
+  Publish("t/a", 2);
+  Publish("t/b", 1);
+  EXPECT_EQ(scene_.Past("#"), Numbers(1, 3));
+  EXPECT_EQ(scene_.Past("+/a/#"), Numbers(1, 2));
+}
+
+TEST_F(StreamSourcesTest, SeveralStreamsServeTheirPartsInTheOrderOfTime) {
+  Publish("t/a", 300);
+  Declare("other", {"u/+"});
+  for (int round = 0; round < 5; ++round) {
+    Publish("u/a", 100);
+    Publish("t/a", 40);
+  }
+  EXPECT_EQ(scene_.Past("+/a"), Numbers(1, 1'000));
+  Declare("both", {"+/+"});
+  Publish("v/a", 1);
+  EXPECT_EQ(scene_.Past("+/a"), Numbers(1, 1'001));
+}
+
+TEST_F(StreamSourcesTest, WhereFiltersCrossTheOlderStreamServes) {
+  Publish("t/a", 2);
+  Declare("crossing", {"+/a"});
+  Publish("u/a", 1);
+  Publish("t/a", 1);
+  Publish("t/b", 1);
+  EXPECT_EQ(scene_.Past("#"), Numbers(1, 5));
+}
+
+TEST_F(StreamSourcesTest, AStreamThatGainsAFilterHidesNoPastOfIt) {
+  Publish("t/a", 2);
+  Declare("other", {"u/+"});
+  Publish("u/a", 2);
+  Declare("past", {"t/+", "u/+"});
+  Publish("u/a", 1);
+  EXPECT_EQ(scene_.Past("+/a"), Numbers(1, 5));
+}
+
+TEST_F(StreamSourcesTest, AStreamThatHasEverythingIsReadOnce) {
+  Declare("all", {"+/+", "x/y/z"});
+  Publish("x/y/z", 1);
+  Publish("t/a", 1);
+  StreamClient reader(&scene_.node(), {.id = "r"});
+  Begin(&reader, "#");
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 2));
+  std::map<std::string, size_t> readers;
+  for (const Figures& each : scene_.node().core().streams().figures())
+    readers[each.name] = each.readers;
+  EXPECT_THAT(readers, ElementsAre(testing::Pair("all", 1), testing::Pair("past", 0)));
+}
+
+TEST_F(StreamSourcesTest, AWiderStreamHidesNoPastOfANarrowerOne) {
+  Publish("t/a", 300);
+  Declare("wider", {"+/+"});
+  EXPECT_EQ(scene_.Past("+/a"), Numbers(1, 300));
+  Publish("u/a", 2);
+  Publish("t/a", 2);
+  EXPECT_EQ(scene_.Past("+/a"), Numbers(1, 304));
+  EXPECT_EQ(scene_.Past("$stream/wider/+/a"), Numbers(301, 304));
+}
+
+TEST_F(StreamSourcesTest, ReadersGetTheTopicsOfANewStreamWithoutAGapOrARepetition) {
+  StreamClient online(&scene_.node(), {.id = "online"});
+  StreamClient offline(&scene_.node(), {.id = "offline", .durable = true});
+  Publish("t/a", 2);
+  for (StreamClient* const reader : {&online, &offline}) {
+    scene_.Connect(reader);
+    scene_.Subscribe(reader, "+/a", "earliest");
+    EXPECT_EQ(scene_.ReadNumbers(reader), Numbers(1, 2));
+  }
+  offline.Drop();
+  Publish("t/a", 2);
+  EXPECT_EQ(ReadOn(&online), Numbers(3, 4));
+  Declare("wider", {"+/+"});
+  Publish("u/a", 2);
+  Publish("t/a", 2);
+  EXPECT_EQ(ReadOn(&online), Numbers(5, 8));
+  scene_.node().Crash();
+  scene_.Connect(&offline);
+  EXPECT_EQ(ReadOn(&offline), Numbers(3, 8));
+}
+
+TEST_F(StreamSourcesTest, AReaderThatRetentionPassesGoesOnInAStreamThatHasMore) {
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "t/a");
+  reader.Drop();
+  Declare("longer", {"t/+"});
+  Publish("t/a", 3);
+  PassTwoHours();
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 4));
+}
+
+TEST_F(StreamSourcesTest, AReaderFollowsTopicsThatMoveToAnotherStream) {
+  Declare("past", {"t/+", "u/+"});
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "+/a");
+  reader.Drop();
+  Publish("u/a", 2);
+  Declare("past", {"t/+"});
+  Declare("other", {"u/+"});
+  Publish("u/a", 1);
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 4));
+}
+
+TEST_F(StreamSourcesTest, TheSuccessorOfARemovedStreamRepeatsOnlyTheLastMillisecond) {
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "t/a");
+  Declare("next", {"t/+"});
+  Publish("t/a", 5);
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 6));
+  Declare("past", {});
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(6, 7));
+}
+
+TEST_F(StreamSourcesTest, ASlowReaderOfSeveralStreamsKeepsTheOrder) {
+  Declare("other", {"u/+"});
+  for (int round = 0; round < 20; ++round)
+    Publish(round % 2 == 0 ? "t/a" : "u/a", 3);
+  StreamClient reader(&scene_.node(), {.id = "r", .window = 2});
+  Begin(&reader, "+/a");
+  for (int round = 0; round < 10; ++round) {
+    scene_.Pass(4 * Readers::kHoldMs);
+    reader.Read();
+  }
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 60));
+}
+
+// Streams are declared and gain filters, while a durable reader comes and goes.
+class AnyStreamsTest : public StreamSourcesTest, public testing::WithParamInterface<unsigned> {};
+
+TEST_P(AnyStreamsTest, AReaderGetsEachKeptMessageOnceAndInOrder) {
+  const std::vector<std::string> filters = {"t/a", "u/+", "+/a", "+/b", "v/#", "t/#", "#"};
+  const std::vector<std::string> topics = {"t/a", "t/b", "u/a", "u/b", "v/a", "v/b", "t/a/x"};
+  std::mt19937 random(GetParam());
+  const auto any = [&random](const auto& of) { return of[random() % of.size()]; };
+  const std::string filter = any(std::vector<std::string>{"#", "+/+", "+/a", "t/#"});
+  std::map<std::string, std::vector<std::string>> streams = {{"past", {"t/+"}}};
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, filter);
+  std::vector<int> expected;
+  std::vector<int> got;
+  for (int number = 1; number <= 40; ++number) {
+    if (random() % 6 == 0) {
+      const std::string name = any(std::vector<std::string>{"past", "b", "c", "d"});
+      streams[name].push_back(any(filters));
+      Declare(name, streams[name]);
+    }
+    const std::string topic = any(topics);
+    Publish(topic, 1);
+    const auto keeps = [&](const auto& each) {
+      return routing::TopicMatchesAny(topic, each.second);
+    };
+    if (routing::TopicMatchesFilter(topic, filter) && std::ranges::any_of(streams, keeps))
+      expected.push_back(number);
+    if (random() % 8 != 0 && number != 40) continue;
+    std::ranges::copy(ReadOn(&reader), std::back_inserter(got));
+    reader.Drop();
+    if (random() % 2 == 0) scene_.node().Crash();
+  }
+  EXPECT_EQ(got, expected);
+  EXPECT_EQ(scene_.Past(filter), expected);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, AnyStreamsTest, testing::Range(1U, 21U));
+
+class StreamSourcesBeforeFinalizeTest : public StreamSourcesTest {
+ protected:
+  StreamSourcesBeforeFinalizeTest() : StreamSourcesTest(kOldestClusterVersion) {}
+};
+
+TEST_F(StreamSourcesBeforeFinalizeTest, OneStreamServes) {
+  Publish("t/a", 3);
+  Declare("longer", {"t/+"});
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "+/a");
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 3));
+  Declare("other", {"u/+"});
+  reader.Drop();
+  Publish("t/a", 1);
+  scene_.node().Crash();
+  EXPECT_EQ(ReadOn(&reader), Numbers(4, 4));
+  EXPECT_EQ(scene_.Subscribe(&reader, "#", "1h"), 0x8F);
+}
+
+}  // namespace
+}  // namespace skein::shard::streams
