@@ -306,7 +306,7 @@ struct alignas(64) ShardStats {
   Counter wills_sent;
   Counter messages_redispatched;  // a member of a shared group went, another one has its message
   Counter jobs_reclaimed;         // from a member that lags or has unsubscribed
-  Counter jobs_rejected;          // these three: see groups::JobFailures
+  Counter jobs_rejected;          // these three: see jobs::JobFailures
   Counter jobs_retried;
   Counter jobs_buried;
 

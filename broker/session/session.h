@@ -270,7 +270,7 @@ class Session {
   bool shares = false;
   // It has had no room for a while, so its groups prefer other members (groups::Backlog).
   bool lagging = false;
-  bool awaits_room : 1 = false;       // see groups::JobPuller
+  bool awaits_room : 1 = false;       // see jobs::JobPuller
   bool had_retry : 1 = false;         // see groups/job_window.h
   bool had_replay : 1 = false;        // see retained::OutdatedTopics
   bool hid_own_retained : 1 = false;  // No Local has kept its retained message from it

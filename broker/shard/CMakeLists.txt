@@ -44,7 +44,7 @@ skein_library(shard_core UNIT core
     route_sync/enlistment.cc route_sync/route_check.cc
     publish/retained_corrections.cc
     jobs/ack_deadlines.cc jobs/dead_letter_replays.cc jobs/job_failures.cc jobs/job_puller.cc jobs/job_purges.cc jobs/job_taker.cc
-    jobs/lender.cc jobs/ordered_moves.cc jobs/queue_walker.cc jobs/transit_queue.cc
+    jobs/jobs.cc jobs/lender.cc jobs/ordered_moves.cc jobs/queue_walker.cc jobs/transit_queue.cc
     streams/choice.cc streams/feeder.cc streams/keeper.cc streams/pull.cc streams/readers.cc streams/server.cc streams/sources.cc
     streams/stream.cc streams/streams.cc streams/wish.cc
     clients/client_drain.cc clients/client_events.cc clients/dismissals.cc clients/listeners.cc clients/presence.cc clients/resumption.cc

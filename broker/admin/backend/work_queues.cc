@@ -37,7 +37,7 @@ absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, Letter
     if (queue->subscriptions.empty()) return Begun{.undeclared = true};
     const session::Session* const dead = state.sessions.Find(session::DeadLettersIdOf(id));
     if (dead == nullptr) return Begun{};
-    shard::groups::DeadLetterReplays& replays = core->dead_letter_replays();
+    shard::jobs::DeadLetterReplays& replays = core->dead_letter_replays();
     if (letters.only == 0) return Begun{.letters = replays.Begin(*dead, letters.most)};
     replays.BeginOne(*dead, letters.only);
     return Begun{.letters = 1};

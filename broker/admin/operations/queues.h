@@ -13,7 +13,7 @@
 
 namespace skein::ops {
 
-// By groups::HoldUp::Cause.
+// By jobs::HoldUp::Cause.
 inline constexpr auto kHoldUpCauses =
     std::to_array<std::string_view>({"retry", "unfinished", "window_full", "no_worker"});
 

@@ -76,7 +76,7 @@ ops::QueueWorker QueueWorkerOf(const inspect::WorkerRow& row, const ops::Cluster
   return worker;
 }
 
-ops::HoldUp HoldUpRowOf(const shard::groups::HoldUp& hold_up) {
+ops::HoldUp HoldUpRowOf(const shard::jobs::HoldUp& hold_up) {
   ops::HoldUp row{.cause = std::string(ops::kHoldUpCauses[static_cast<size_t>(hold_up.cause)]),
                   .worker = ops::OrNull(hold_up.worker),
                   .since = {hold_up.since},

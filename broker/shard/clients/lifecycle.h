@@ -46,7 +46,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   Lifecycle(Uses uses, Access* access, publish::Sender* sender, publish::Dispatcher* dispatcher,
             publish::Promises* promises, SessionManager* manager, Wills* wills,
             HeldWills* held_wills, routes::RouteReplica* routes, Claims* claims, Presence* presence,
-            EdgePermits* permits, groups::JobFailures* failures, AutoSubscribe auto_subscribe)
+            EdgePermits* permits, jobs::JobFailures* failures, AutoSubscribe auto_subscribe)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -164,7 +164,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   Claims& claims_;
   Presence& presence_;
   EdgePermits& permits_;
-  groups::JobFailures& failures_;
+  jobs::JobFailures& failures_;
   const AutoSubscribe auto_subscribe_;
   ClientEvents events_;
   ClientHistory history_;

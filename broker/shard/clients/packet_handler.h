@@ -20,8 +20,8 @@ class PacketHandler : private Uses<Env, SessionTable> {
   PacketHandler(Uses uses, publish::Sender* sender, publish::Deliverer* deliverer,
                 publish::Promises* promises, Lifecycle* lifecycle,
                 publish::PublishHandler* publishes, SubscribeHandler* subscriptions,
-                queues::DeliveryEnds* ends, groups::JobFailures* failures,
-                groups::OrderedWorkers* ordered)
+                queues::DeliveryEnds* ends, jobs::JobFailures* failures,
+                jobs::OrderedWorkers* ordered)
       : Uses(uses),
         sender_(*sender),
         deliverer_(*deliverer),
@@ -56,8 +56,8 @@ class PacketHandler : private Uses<Env, SessionTable> {
   publish::PublishHandler& publishes_;
   SubscribeHandler& subscribes_;
   queues::DeliveryEnds& ends_;
-  groups::JobFailures& failures_;
-  groups::OrderedWorkers& ordered_;
+  jobs::JobFailures& failures_;
+  jobs::OrderedWorkers& ordered_;
 };
 
 }  // namespace skein::shard::clients

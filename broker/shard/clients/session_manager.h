@@ -28,7 +28,7 @@ class SessionManager final : public Module,
   static constexpr TimeMs kPauseMs = 50;
 
   SessionManager(Uses uses, queues::StoredQueues* stored, queues::DeliveryEnds* ends,
-                 groups::EndedSessions* ended, groups::BacklogOwners* owners,
+                 jobs::EndedSessions* ended, groups::BacklogOwners* owners,
                  routes::RouteReplica* routes, Wills* wills, Presence* presence,
                  retained::OutdatedTopics* outdated, retained::KnownValues* known,
                  streams::Streams* streams)
@@ -104,7 +104,7 @@ class SessionManager final : public Module,
 
   queues::StoredQueues& stored_;
   queues::DeliveryEnds& ends_;
-  groups::EndedSessions& ended_;
+  jobs::EndedSessions& ended_;
   groups::BacklogOwners& owners_;
   routes::RouteReplica& routes_;
   Wills& wills_;

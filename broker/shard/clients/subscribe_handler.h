@@ -37,7 +37,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                                       SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
  public:
   SubscribeHandler(Uses uses, Access* access, routes::RouteReplica* routes,
-                   groups::EndedSessions* ended, groups::GroupBacklogs* backlogs,
+                   jobs::EndedSessions* ended, jobs::GroupBacklogs* backlogs,
                    groups::Workers* workers, const groups::JobCopies* copies,
                    publish::Promises* promises, Lifecycle* lifecycle,
                    retained::RetainedReplay* replay, retained::KnownValues* known,
@@ -108,8 +108,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
 
   Access& access_;
   routes::RouteReplica& routes_;
-  groups::EndedSessions& ended_;
-  groups::GroupBacklogs& backlogs_;
+  jobs::EndedSessions& ended_;
+  jobs::GroupBacklogs& backlogs_;
   groups::Workers& workers_;
   const groups::JobCopies& copies_;
   publish::Promises& promises_;

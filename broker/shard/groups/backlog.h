@@ -10,6 +10,10 @@
 #include "broker/shard/groups/job_reader.h"
 #include "broker/shard/kernel/session_table.h"
 
+namespace skein::shard::jobs {
+struct OrderedMove;
+}  // namespace skein::shard::jobs
+
 namespace skein::shard::groups {
 
 // The pause of a group that keeps its order.
@@ -17,8 +21,6 @@ struct Pause {
   TimeMs since = kNever;
   uint64_t route = 0;  // the RouteChange that announces the pause; 0: not known yet
 };
-
-struct OrderedMove;
 
 struct Backlog {
   enum class State : uint8_t {
@@ -50,8 +52,8 @@ struct Backlog {
   // Of ordered groups. Since when the member has been connected or receiving; kNever: since its
   // last CONNECT.
   TimeMs present_since = kNever;
-  bool pausing = false;               // see GroupWeight
-  std::shared_ptr<OrderedMove> move;  // in kMoving
+  bool pausing = false;                     // see GroupWeight
+  std::shared_ptr<jobs::OrderedMove> move;  // in kMoving
 };
 
 }  // namespace skein::shard::groups

@@ -13,7 +13,7 @@ bool HoldsDeadLetters(std::string_view client_id) {
 }
 
 void DeadLetterSweeps::Begin(SessionRef letters, const std::string& tenant) {
-  using Walk = queues::QueueWalk;
+  using Walk = jobs::QueueWalk;
   std::erase_if(sweeps_, [this](const auto& each) {
     const Sweep& old = each.second;
     return old.walk.state != Walk::State::kReading && env_.now > old.used_at + kKeepMs;
@@ -24,7 +24,7 @@ void DeadLetterSweeps::Begin(SessionRef letters, const std::string& tenant) {
   sweep.used_at = env_.now;
   if (sweep.walk.state == Walk::State::kReading) return;
   sweep.skipped = false;
-  sweep.walk.Reset(*session, std::max(sweep.clean_below, queues::FirstQueued(*session)),
+  sweep.walk.Reset(*session, std::max(sweep.clean_below, jobs::FirstQueued(*session)),
                    session->last_sequence());
   sweep.walk.visit = [this, &sweep, tenant](session::Session* from, const auto& letter) {
     if (letter.message && IsOfTenant(*from, *letter.message, tenant))
@@ -37,7 +37,7 @@ void DeadLetterSweeps::Begin(SessionRef letters, const std::string& tenant) {
 
 DeadLetterSweeps::State DeadLetterSweeps::StateOf(SessionRef letters,
                                                   const std::string& tenant) const {
-  using Walked = queues::QueueWalk::State;
+  using Walked = jobs::QueueWalk::State;
   const auto found = sweeps_.find({letters.token, tenant});
   if (found == sweeps_.end() || sessions_.Find(letters) == nullptr) return State::kLeft;
   const Sweep& sweep = found->second;

@@ -45,7 +45,7 @@ class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Qu
     TimeMs used_at = 0;
     uint64_t clean_below = 0;  // no letter with a lower sequence is the tenant's
     bool skipped = false;      // this round has left a letter to the connector
-    queues::QueueWalk walk;
+    jobs::QueueWalk walk;
   };
 
   bool IsOfTenant(const session::Session& letters, const mqtt::Message& letter,
@@ -54,7 +54,7 @@ class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Qu
   bool End(session::Session* letters, const session::StoredDelivery& letter);
 
   queues::StoredQueues& stored_;
-  queues::QueueWalker walker_;
+  jobs::QueueWalker walker_;
   std::map<std::pair<uint64_t, std::string>, Sweep> sweeps_;  // by the session's token, and tenant
 };
 

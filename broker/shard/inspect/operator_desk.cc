@@ -107,7 +107,7 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view cli
   *busy = pages_.free_reads == 0;
   if (*busy) return nullptr;
   peek->cursor.Seek(
-      std::max(queues::FirstQueued(*session), std::min(after, session->last_sequence()) + 1));
+      std::max(jobs::FirstQueued(*session), std::min(after, session->last_sequence()) + 1));
   pages_.messages = static_cast<uint32_t>(limit);
   pages_.Read(*session, journal_.last(), &peek->cursor, peek);
   return peek;

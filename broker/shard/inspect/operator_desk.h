@@ -28,7 +28,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
 
   OperatorDesk(Uses uses, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
                clients::Lifecycle* lifecycle, clients::SessionManager* manager,
-               groups::DeclaredQueues* declared, groups::OrderedQueues* ordered)
+               groups::DeclaredQueues* declared, jobs::OrderedQueues* ordered)
       : Uses(uses),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
@@ -85,7 +85,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   clients::Lifecycle& lifecycle_;
   clients::SessionManager& manager_;
   groups::DeclaredQueues& declared_;
-  groups::OrderedQueues& ordered_;
+  jobs::OrderedQueues& ordered_;
   PageReads<std::shared_ptr<Peek>> pages_{&journal_.queues(),
                                           {.bytes = kMostPeekedBytes, .free_reads = kPeeks}};
 };

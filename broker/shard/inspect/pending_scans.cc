@@ -108,7 +108,7 @@ void PendingScans::BeginVisits(Scan* scan) {
     Visit& visit = scan->visits.emplace_back();
     if (!session->of_client())
       visit.rule = session->client_id().substr(session::kConnectorIdPrefix.size());
-    visit.walk.Reset(*session, std::max(from, queues::FirstQueued(*session)),
+    visit.walk.Reset(*session, std::max(from, jobs::FirstQueued(*session)),
                      session->last_sequence());
     visit.walk.visit = [this, scan, &visit](session::Session* queue, const auto& entry) {
       return Examine(scan, &visit, queue, entry);
@@ -117,9 +117,9 @@ void PendingScans::BeginVisits(Scan* scan) {
   }
 }
 
-queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::Session* session,
-                                              const session::StoredDelivery& entry) {
-  using Next = queues::QueueWalk::Step;
+jobs::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::Session* session,
+                                            const session::StoredDelivery& entry) {
+  using Next = jobs::QueueWalk::Step;
   using State = receipts::Withdrawal::State;
   if (std::exchange(visit->moved_on, true) && !HasTime(*scan)) return Next::kPause;
   if (!IsPending(entry, scan->query, env_.now) || !Selects(scan, *visit, *entry.message))
@@ -169,7 +169,7 @@ void PendingScans::Collect(Scan* scan) {
 
 void PendingScans::Report(Visit* visit, Scan* scan) {
   PendingReport& report = *scan->report;
-  if (visit->walk.state == queues::QueueWalk::State::kInterrupted)
+  if (visit->walk.state == jobs::QueueWalk::State::kInterrupted)
     report.unread += sessions_.Find(visit->walk.session) != nullptr ? 1 : 0;
   if (visit->delayed > 0) report.delayed[visit->rule] += visit->delayed;
   if (!visit->row) return;
@@ -180,7 +180,7 @@ void PendingScans::Report(Visit* visit, Scan* scan) {
 
 bool PendingScans::Finish(Scan* scan) {
   const auto reads = [](const Visit& visit) {
-    return visit.walk.state == queues::QueueWalk::State::kReading;
+    return visit.walk.state == jobs::QueueWalk::State::kReading;
   };
   if (scan->lsn > journal_.durable() ||
       (!IsFull(*scan) && std::ranges::any_of(scan->visits, reads)))

@@ -42,7 +42,7 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
   static constexpr size_t kSlotsAStep = 4'096;
 
   struct Visit {
-    queues::QueueWalk walk;
+    jobs::QueueWalk walk;
     std::optional<PendingRow> row;
     std::string rule;       // its name; empty: the queue is a client's
     uint64_t delayed = 0;   // messages in that rule
@@ -61,8 +61,8 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
   bool HasTime(const Scan& scan) const { return env_.now < scan.until; }
   bool IsFull(const Scan& scan) const;
   void BeginVisits(Scan* scan);
-  queues::QueueWalk::Step Examine(Scan* scan, Visit* visit, session::Session* session,
-                                  const session::StoredDelivery& entry);
+  jobs::QueueWalk::Step Examine(Scan* scan, Visit* visit, session::Session* session,
+                                const session::StoredDelivery& entry);
   // Takes a message that has the query's id. Reports its topic if it is left out but may be meant.
   bool Selects(Scan* scan, const Visit& visit, const mqtt::Message& message);
   // Adds the visits that are over to the report, in their order.
@@ -73,7 +73,7 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
 
   receipts::Withdrawals& withdrawals_;
   const receipts::Receipts& receipts_;
-  queues::QueueWalker walker_;
+  jobs::QueueWalker walker_;
   std::list<Scan> scans_;
 };
 

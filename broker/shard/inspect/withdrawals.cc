@@ -40,7 +40,7 @@ std::shared_ptr<const Withdrawal> Withdrawals::Begin(std::string_view client_id,
 // The store has all messages of a durable session, also those in memory.
 void Withdrawals::BeginWalk(const session::Session& session,
                             const std::shared_ptr<Withdrawal>& withdrawal) {
-  using Walk = queues::QueueWalk;
+  using Walk = jobs::QueueWalk;
   walks_.remove_if([](const Walk& each) { return each.state != Walk::State::kReading; });
   const uint64_t sequence = SequenceOf(withdrawal->message_id);
   Walk& walk = walks_.emplace_back();

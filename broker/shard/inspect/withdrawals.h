@@ -66,8 +66,8 @@ class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;
-  queues::QueueWalker walker_;
-  std::list<queues::QueueWalk> walks_;
+  jobs::QueueWalker walker_;
+  std::list<jobs::QueueWalk> walks_;
 };
 
 }  // namespace skein::shard::receipts

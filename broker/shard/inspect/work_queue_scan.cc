@@ -75,16 +75,15 @@ bool WorkQueueScan::Step(const ShardState& state, const JobKeepers& keepers) {
       cost += Count(*session, state, keepers);
   }
   if (next_ < state.sessions.slots()) return false;
-  if (const groups::Lanes* const lanes = keepers.queues.LanesOf(query_.name))
-    AddLanes(*lanes, state);
+  if (const jobs::Lanes* const lanes = keepers.queues.LanesOf(query_.name)) AddLanes(*lanes, state);
   return true;
 }
 
-void WorkQueueScan::AddLanes(const groups::Lanes& lanes, const ShardState& state) {
+void WorkQueueScan::AddLanes(const jobs::Lanes& lanes, const ShardState& state) {
   report_.hold_ups = lanes.HoldUps();
   std::erase_if(report_.hold_ups,
                 [&state](const auto& each) { return each.since > state.env.now - kHoldUpMs; });
-  std::ranges::stable_sort(report_.hold_ups, {}, &groups::HoldUp::since);
+  std::ranges::stable_sort(report_.hold_ups, {}, &jobs::HoldUp::since);
   const Session* const queue =
       state.sessions.Find(std::string(session::kQueueIdPrefix) + query_.name);
   for (const auto& [sequence, job] : lanes.jobs()) {
@@ -146,7 +145,7 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
 }
 
 void WorkQueueScan::CountUnsent(const Session& worker, const ShardState& state,
-                                const groups::OrderedWorkers& ordered, Shares* shares) {
+                                const jobs::OrderedWorkers& ordered, Shares* shares) {
   ordered.ForEachUnsent(worker, [&](const std::string& name, const LaneOffer::Job& job) {
     const DeclaredQueue* const queue = FindQueue(state.env.options.queues, name);
     if (queue == nullptr) return;

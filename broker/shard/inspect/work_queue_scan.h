@@ -21,17 +21,20 @@
 
 namespace skein::shard::groups {
 class BacklogOwners;
+}  // namespace skein::shard::groups
+
+namespace skein::shard::jobs {
 class OrderedQueues;
 class OrderedWorkers;
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs
 
 namespace skein::shard::inspect {
 
 // The parts of a shard that know of jobs.
 struct JobKeepers {
   const groups::BacklogOwners& owners;
-  const groups::OrderedQueues& queues;
-  const groups::OrderedWorkers& workers;
+  const jobs::OrderedQueues& queues;
+  const jobs::OrderedWorkers& workers;
 };
 
 struct WorkQueueFigures {
@@ -77,9 +80,9 @@ struct WorkQueueReport {
   std::map<std::string, WorkQueueFigures> queues;  // by name
   // Each shard adds as many rows as the query asks for, at most.
   std::vector<WorkerRow> workers;
-  std::vector<WorkerJob> in_memory;  // running or assigned; the first ones by their places
-  std::vector<WorkerJob> preferred;  // they have returned to the queue's end, but leave it first
-  std::vector<groups::HoldUp> hold_ups;  // of an ordered queue; the longest first
+  std::vector<WorkerJob> in_memory;    // running or assigned; the first ones by their places
+  std::vector<WorkerJob> preferred;    // they have returned to the queue's end, but leave it first
+  std::vector<jobs::HoldUp> hold_ups;  // of an ordered queue; the longest first
 
   void Merge(const WorkQueueReport& other);
 };
@@ -102,9 +105,9 @@ class WorkQueueScan {
  private:
   using Shares = std::map<const DeclaredQueue*, WorkerRow>;
 
-  void AddLanes(const groups::Lanes& lanes, const ShardState& state);
+  void AddLanes(const jobs::Lanes& lanes, const ShardState& state);
   void CountUnsent(const session::Session& worker, const ShardState& state,
-                   const groups::OrderedWorkers& ordered, Shares* shares);
+                   const jobs::OrderedWorkers& ordered, Shares* shares);
   size_t CountInMemory(const session::Session& worker, const ShardState& state, Shares* shares);
 
   WorkQueueQuery query_;

@@ -6,7 +6,7 @@
 
 #include "broker/shard/groups/queue_names.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 void AckDeadlines::Scan() {
   scan_at_ = kNever;
@@ -46,7 +46,7 @@ const DeclaredQueue* AckDeadlines::FindOverdue(session::Session* worker, Running
   const DeclaredQueue* overdue = nullptr;
   outbound->ForEach([&](const session::Delivery& delivery, PacketId id) {
     if (id == 0) return false;
-    const DeclaredQueue* const queue = FindByGroup(env_.options, delivery.share.text());
+    const DeclaredQueue* const queue = groups::FindByGroup(env_.options, delivery.share.text());
     if (queue == nullptr || queue->ack_deadline_seconds == 0 || !outbound->Find(id)->outstanding)
       return true;
     const Job job{worker->connection, connections_[worker->connection].generation, id};
@@ -58,4 +58,4 @@ const DeclaredQueue* AckDeadlines::FindOverdue(session::Session* worker, Running
   return overdue;
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

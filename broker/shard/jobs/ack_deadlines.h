@@ -15,7 +15,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/deliverer.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class AckDeadlines : private Uses<Env, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
@@ -56,4 +56,4 @@ class AckDeadlines : private Uses<Env, ConnectionTable, SessionTable, Subscripti
   TimeMs scan_at_ = 0;             // kNever: no queue is declared
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -7,7 +7,7 @@
 #include "broker/shard/jobs/inherited_jobs.h"
 #include "broker/shard/jobs/job_records.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
   using Answer = GroupAnswer::Verdict;
@@ -46,18 +46,19 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
   candidates.stored = traits.stored || (offer.stored && traits.has_worker());
   const auto is_out = [&](const routing::Subscriber& member) {
     const session::Session& session = sessions_[member.session];
-    if (!cluster_.Serves(session.key) || (candidates.stored && !IsWorker(member))) return true;
+    if (!cluster_.Serves(session.key) || (candidates.stored && !groups::IsWorker(member)))
+      return true;
     if (offer.kind == GroupOffer::Kind::kAnybody) {
       if (session.of_queue()) candidates.queue = &sessions_[member.session];
       return traits.declared && !candidates.ordered && !session.of_queue();
     }
-    const BacklogOwners::State state = owners_.StateOf(member.handle);
+    const groups::BacklogOwners::State state = owners_.StateOf(member.handle);
     if (offer.kind == GroupOffer::Kind::kIdle) return owners_.PrecedenceOf(member.handle) > 1;
     // An offline member's full queue would hold the move up until that member returns.
     if (!session.connected())
-      return state != BacklogOwners::State::kReceiving ||
+      return state != groups::BacklogOwners::State::kReceiving ||
              !HasRoomFor(offer.group, member, *offer.entries.front().message);
-    return candidates.ordered && state == BacklogOwners::State::kMoving;
+    return candidates.ordered && state == groups::BacklogOwners::State::kMoving;
   };
   routing::Subscribers& members = candidates.group.members;
   members.erase(std::remove_if(members.begin(), members.end(), is_out), members.end());
@@ -72,7 +73,7 @@ GroupAnswer::Verdict BacklogReceiver::Accept(ShardAddress from, const GroupOffer
   if (candidates->group.members.empty() || (dead && candidates->queue == nullptr))
     return GroupAnswer::Verdict::kAbsent;
   if (clients::IsForged(env_, message)) return GroupAnswer::Verdict::kUnwanted;
-  if (candidates->queue == nullptr && IsOrderedQueue(env_, offer.group))
+  if (candidates->queue == nullptr && groups::IsOrderedQueue(env_, offer.group))
     return GroupAnswer::Verdict::kBusy;  // the sender does not know the queue yet
   publish::Publication job{entry.message, nullptr, nullptr, &candidates->group.name};
   // A job has the same id as in a publish, so that JobSearch finds it.
@@ -98,11 +99,12 @@ void BacklogReceiver::ReturnToQueue(session::Session& queue, publish::Publicatio
   std::optional<session::StoredDelivery> stored = deliverer_.Requeue(job, queue);
   if (!stored) return;
   const std::string_view group = job->share->text();
-  if (IsOrderedQueue(env_, group)) {
+  if (groups::IsOrderedQueue(env_, group)) {
     AddInheritedJob(&journal_, &queue, stored->cost);
-    return owners_.OnGiven(group, queue, Backlog::State::kHolding);
+    return owners_.OnGiven(group, queue, groups::Backlog::State::kHolding);
   }
-  owners_.OnGiven(group, queue, unwanted ? Backlog::State::kUnwanted : Backlog::State::kHolding);
+  owners_.OnGiven(group, queue,
+                  unwanted ? groups::Backlog::State::kUnwanted : groups::Backlog::State::kHolding);
   if (!unwanted) owners_.Find(queue.token(), group)->jobs.PutFirst(*std::move(stored));
   owners_.Touch(group);
 }
@@ -125,8 +127,8 @@ GroupAnswer::Verdict BacklogReceiver::GiveToMember(const GroupOffer& offer,
   const mqtt::Message& message = *entry.message;
   bool unwanted = entry.unwanted;
   const auto assess = [&](const routing::Subscriber& each) {
-    const Member seen = Assess(offer, *candidates, each, message);
-    unwanted |= seen.state == MemberState::kUnfit && !candidates->ordered &&
+    const groups::Member seen = Assess(offer, *candidates, each, message);
+    unwanted |= seen.state == groups::MemberState::kUnfit && !candidates->ordered &&
                 workers_.IsReady(sessions_[each.session]);
     return seen;
   };
@@ -145,7 +147,7 @@ GroupAnswer::Verdict BacklogReceiver::GiveToMember(const GroupOffer& offer,
   deliverer_.Offer(job, session, member->qos(), message.retain() && member->retain_as_published(),
                    member->identifiers());
   deliverer_.Remember(job);
-  using State = BacklogOwners::State;
+  using State = groups::BacklogOwners::State;
   const State holds = candidates->ordered ? State::kReceiving : State::kHolding;
   owners_.OnGiven(offer.group, session, unwanted ? State::kUnwanted : holds);
   return GroupAnswer::Verdict::kTaken;
@@ -159,25 +161,25 @@ Qos BacklogReceiver::QosFor(std::string_view group, const routing::Subscriber& s
   return std::min(upgraded ? Qos::kAtLeastOnce : message.qos(), subscriber.qos());
 }
 
-Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candidates,
-                               const routing::Subscriber& subscriber,
-                               const mqtt::Message& message) {
+groups::Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candidates,
+                                       const routing::Subscriber& subscriber,
+                                       const mqtt::Message& message) {
   const session::Session& session = sessions_[subscriber.session];
   const Qos qos = QosFor(offer.group, subscriber, message);
-  Member member{MemberState::kUnfit, session.client_hash()};
+  groups::Member member{groups::MemberState::kUnfit, session.client_hash()};
   const bool fit = session.connected() ? !publish::TooLarge(connections_[session.connection],
                                                             message, qos, subscriber.identifiers())
                                        : qos != Qos::kAtMostOnce || session.queues_qos0();
   if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
-  member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
-  if (session.of_queue()) member.state = MemberState::kQueue;
+  member.state = session.connected() ? groups::MemberState::kReady : groups::MemberState::kAway;
+  if (session.of_queue()) member.state = groups::MemberState::kQueue;
   if (!candidates.ordered) {
     if (session.connected() && !workers_.IsReadyFor(session, offer.group, message))
-      member.state =
-          workers_.RoomOf(session, offer.group) > 0 ? MemberState::kBusy : MemberState::kLagging;
-    if (workers_.IsHeldBack(session) && !IsSuspect(env_, offer.group, message))
-      member.state = MemberState::kLagging;
-    if (!Takes(offer, candidates, subscriber, message)) member.state = MemberState::kFull;
+      member.state = workers_.RoomOf(session, offer.group) > 0 ? groups::MemberState::kBusy
+                                                               : groups::MemberState::kLagging;
+    if (workers_.IsHeldBack(session) && !groups::IsSuspect(env_, offer.group, message))
+      member.state = groups::MemberState::kLagging;
+    if (!Takes(offer, candidates, subscriber, message)) member.state = groups::MemberState::kFull;
   } else if (offer.kind == GroupOffer::Kind::kConnected) {
     member.precedence = owners_.SeniorityOf(subscriber.handle, session, offer.since);
   } else {
@@ -210,7 +212,7 @@ bool BacklogReceiver::HasRoomFor(std::string_view group, const routing::Subscrib
       {qos, /*upgraded=*/qos > message.qos()}, subscriber.identifiers(), env_.limits,
       /*disk_full=*/false);
   if (judgement.verdict == publish::Verdict::kSend && qos != Qos::kAtMostOnce &&
-      !FitsJobWindow(env_, session, group, message))
+      !groups::FitsJobWindow(env_, session, group, message))
     judgement = publish::JudgeQueueing(session, message, env_.limits, /*disk_full=*/false);
   if (judgement.verdict != publish::Verdict::kQueue)
     return judgement.verdict != publish::Verdict::kDrop;
@@ -221,4 +223,4 @@ bool BacklogReceiver::HasRoomFor(std::string_view group, const routing::Subscrib
          session.held_bytes() < session.Bounds(env_.limits).bytes / kMemoryParts;
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

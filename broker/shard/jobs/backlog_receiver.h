@@ -18,7 +18,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/deliverer.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class BacklogReceiver final : public Module,
                               private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
@@ -29,9 +29,9 @@ class BacklogReceiver final : public Module,
   using DeadLettersOf = std::function<session::Session&(const session::Session& queue)>;
 
   BacklogReceiver(Uses uses, clients::Access* access, publish::Deliverer* deliverer,
-                  publish::AckTracker* tracker, SharePicker* picker, BacklogOwners* owners,
-                  const Workers* workers, const JobCopies* copies, JobPuller* puller,
-                  DeadLettersOf dead_letters_of)
+                  publish::AckTracker* tracker, groups::SharePicker* picker,
+                  groups::BacklogOwners* owners, const groups::Workers* workers,
+                  const groups::JobCopies* copies, JobPuller* puller, DeadLettersOf dead_letters_of)
       : Uses(uses),
         access_(*access),
         deliverer_(*deliverer),
@@ -61,8 +61,8 @@ class BacklogReceiver final : public Module,
                                     Candidates* candidates, publish::Publication* job);
   void ReturnToQueue(session::Session& queue, publish::Publication* job, bool unwanted);
   void KeepDeadLetter(const session::Session& queue, publish::Publication* letter);
-  Member Assess(const GroupOffer& offer, const Candidates& candidates,
-                const routing::Subscriber& subscriber, const mqtt::Message& message);
+  groups::Member Assess(const GroupOffer& offer, const Candidates& candidates,
+                        const routing::Subscriber& subscriber, const mqtt::Message& message);
   bool Takes(const GroupOffer& offer, const Candidates& candidates,
              const routing::Subscriber& subscriber, const mqtt::Message& message) const;
   bool HasRoomFor(std::string_view group, const routing::Subscriber& subscriber,
@@ -74,13 +74,13 @@ class BacklogReceiver final : public Module,
   clients::Access& access_;
   publish::Deliverer& deliverer_;
   publish::AckTracker& tracker_;
-  SharePicker& picker_;
-  BacklogOwners& owners_;
-  const Workers& workers_;
-  const JobCopies& copies_;
+  groups::SharePicker& picker_;
+  groups::BacklogOwners& owners_;
+  const groups::Workers& workers_;
+  const groups::JobCopies& copies_;
   JobPuller& puller_;
   const DeadLettersOf dead_letters_of_;
   uint32_t turn_ = 0;  // see SharedGroup::next
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

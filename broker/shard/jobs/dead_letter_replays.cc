@@ -4,7 +4,7 @@
 
 #include "broker/session/job_labels.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using session::Session;
 
@@ -43,7 +43,7 @@ bool DeadLetterReplays::HasRoom(const Session& queue) const {
 void DeadLetterReplays::Run() {
   std::erase_if(replays_, [](const auto& each) { return each.second.walk.over(); });
   for (auto& [key, replay] : replays_) {
-    alarm_.SetAt(env_.now + kPollMs);
+    alarm_.SetAt(env_.now + groups::kPollMs);
     const Session* const letters = sessions_.Find(replay.walk.session);
     const Session* const queue = letters == nullptr ? nullptr : QueueOf(*letters);
     const bool waits = queue != nullptr && cluster_.Serves(queue->key) && !HasRoom(*queue);
@@ -62,7 +62,7 @@ DeadLetterReplays::Step DeadLetterReplays::Move(Session* letters,
   const mqtt::MessagePtr job = session::RenewedWithLabels(*letter.message, {}, env_.now);
   publish::Publication publication{job, nullptr, nullptr, &group.name};
   deliverer_.Requeue(&publication, *queue);
-  owners_.OnGiven(group.text(), *queue, Backlog::State::kHolding);
+  owners_.OnGiven(group.text(), *queue, groups::Backlog::State::kHolding);
   if (oldest) queues::StoredQueues::SkipTo(letters, letter.sequence);
   if (letter.sequence > queues::FirstStored(*letters)) ++letters->stored.holes;
   stored_.Remove(letters, letter);
@@ -70,4 +70,4 @@ DeadLetterReplays::Step DeadLetterReplays::Move(Session* letters,
   return --*left == 0 ? Step::kFinish : Step::kNext;
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -12,13 +12,13 @@
 #include "broker/shard/groups/backlog_owners.h"
 #include "broker/shard/jobs/queue_walker.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class DeadLetterReplays
     : private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
  public:
   DeadLetterReplays(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer,
-                    BacklogOwners* owners, Alarm* alarm)
+                    groups::BacklogOwners* owners, groups::Alarm* alarm)
       : Uses(uses),
         stored_(*stored),
         deliverer_(*deliverer),
@@ -35,11 +35,11 @@ class DeadLetterReplays
   void TakePages() { walker_.TakePages(); }
 
  private:
-  using Step = queues::QueueWalk::Step;
+  using Step = QueueWalk::Step;
 
   struct Replay {
     uint64_t left = 0;
-    queues::QueueWalk walk;
+    QueueWalk walk;
   };
 
   // only: the sequence of a single letter, or 0 for the oldest ones.
@@ -52,11 +52,11 @@ class DeadLetterReplays
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;
-  BacklogOwners& owners_;
-  Alarm& alarm_;
-  queues::QueueWalker walker_;
+  groups::BacklogOwners& owners_;
+  groups::Alarm& alarm_;
+  QueueWalker walker_;
   // By the token of the letters' session, and `only`.
   std::map<std::pair<uint64_t, uint64_t>, Replay> replays_;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using session::Delivery;
 using session::Outbound;
@@ -54,7 +54,8 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
 }
 
 EndedSessions::Queue& EndedSessions::AddFor(const Session& session, bool stored) {
-  const session::SessionKey beside = session.recorded() ? session.key : JobCopies::KeyOf(session);
+  const session::SessionKey beside =
+      session.recorded() ? session.key : groups::JobCopies::KeyOf(session);
   const session::SessionKey key = stored && beside.number != 0
                                       ? copies_.CreateQueue(beside.partition, session)
                                       : session::SessionKey();
@@ -353,7 +354,7 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
 
 bool EndedSessions::IsPulled(const Queue& queue, std::string_view group) const {
   if (!IsReadable(queue) || queue.of_transient || queue.errand.done) return false;
-  const GroupSurvey survey = owners_.Survey(group);
+  const groups::GroupSurvey survey = owners_.Survey(group);
   return !owners_.IsOrdered(group) && !survey.traits.declared && survey.sum.connected > 0;
 }
 
@@ -427,7 +428,8 @@ bool EndedSessions::Settle(Queue* queue) {
       EndItem(*queue, item,
               item.sent && IsDead(item) ? LostWithSession() : queues::Fate::PassedOn());
     } else if ((fate == Fate::kNobody &&
-                !FollowQueue(env_, cluster_, queue->client_id, *item.message, &item.group) &&
+                !groups::FollowQueue(env_, cluster_, queue->client_id, *item.message,
+                                     &item.group) &&
                 !AwaitsMember(*queue, item)) ||
                (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);
@@ -495,4 +497,4 @@ void EndedSessions::Erase(uint64_t id) {
   if (queue.errand.done) queue.errand.done();
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

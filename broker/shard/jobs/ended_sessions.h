@@ -39,7 +39,7 @@
 #include "broker/shard/queues/stored_queues.h"
 #include "broker/shard/receipts/receipts.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class EndedSessions final : public Module,
                             private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
@@ -51,8 +51,9 @@ class EndedSessions final : public Module,
   static constexpr TimeMs kPatienceMs = TransitQueue::kPatienceMs;
 
   EndedSessions(Uses uses, publish::Dispatcher* dispatcher, queues::StoredQueues* stored,
-                queues::DeliveryEnds* ends, receipts::Receipts* receipts, BacklogOwners* owners,
-                GroupOffers* offers, queues::DropReport* report, JobCopies* copies, Alarm* alarm)
+                queues::DeliveryEnds* ends, receipts::Receipts* receipts,
+                groups::BacklogOwners* owners, GroupOffers* offers, queues::DropReport* report,
+                groups::JobCopies* copies, groups::Alarm* alarm)
       : Uses(uses),
         dispatcher_(*dispatcher),
         stored_(*stored),
@@ -186,11 +187,11 @@ class EndedSessions final : public Module,
   queues::StoredQueues& stored_;
   queues::DeliveryEnds& ends_;
   receipts::Receipts& receipts_;
-  BacklogOwners& owners_;
+  groups::BacklogOwners& owners_;
   GroupOffers& offers_;
   queues::DropReport& report_;
-  JobCopies& copies_;
-  Alarm& alarm_;
+  groups::JobCopies& copies_;
+  groups::Alarm& alarm_;
   bool begun_ = false;
   absl::flat_hash_map<UserKey, uint64_t> unstored_bytes_;
   size_t cutting_ = 0;
@@ -210,4 +211,4 @@ class EndedSessions final : public Module,
   Returns returns_;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using session::Session;
 
@@ -34,7 +34,7 @@ void GroupBacklogs::EndForeignStates(const std::string& name, const Group& group
   const bool moves = owners_.IsOrdered(name);
   for (const State state : {State::kBusy, State::kLagging, State::kMoving}) {
     while ((state == State::kMoving) != moves && !group.in(state).empty()) {
-      Backlog* const backlog = group.in(state).begin()->second;
+      groups::Backlog* const backlog = group.in(state).begin()->second;
       backlog->jobs.Rewind();
       ordered_.End(backlog, State::kHolding);
     }
@@ -64,7 +64,7 @@ void GroupBacklogs::PollGroups() {
     const auto next = owners_.groups().upper_bound(polled_up_to_);
     if (next == owners_.groups().end()) {
       polled_up_to_.clear();
-      poll_at_ = NextPoll(env_.now, std::exchange(polled_, 0));
+      poll_at_ = groups::NextPoll(env_.now, std::exchange(polled_, 0));
       return;
     }
     polled_up_to_ = next->first;
@@ -78,9 +78,9 @@ void GroupBacklogs::CheckGroup(const std::string& name, bool polled) {
   Group& group = found->second;
   std::erase_if(group.ended, [&](uint64_t id) { return !ended_.IsPulled(id, name); });
   if (!group.in(State::kMoving).empty()) EndForeignStates(name, group);  // as by `cluster finalize`
-  const GroupSurvey survey = owners_.Survey(name);
+  const groups::GroupSurvey survey = owners_.Survey(name);
   // Thousands of members can be offline, and each request comes here.
-  std::vector<Backlog*> reviewed;
+  std::vector<groups::Backlog*> reviewed;
   for (const State state : {State::kRestored, State::kReceiving, State::kLeft, State::kBusy,
                             State::kLagging, State::kHolding, State::kUnwanted}) {
     constexpr size_t kFew = 16;
@@ -89,7 +89,7 @@ void GroupBacklogs::CheckGroup(const std::string& name, bool polled) {
       reviewed.push_back(backlog);
   }
   if (polled) polled_ += reviewed.size();
-  for (Backlog* const backlog : reviewed)
+  for (groups::Backlog* const backlog : reviewed)
     Review(backlog, survey);
   if (owners_.IsOrdered(name)) ordered_.Advance(group, survey);
   Serve(name, group, survey);
@@ -98,12 +98,12 @@ void GroupBacklogs::CheckGroup(const std::string& name, bool polled) {
 
 // --- states ---
 
-void GroupBacklogs::Review(Backlog* backlog, const GroupSurvey& survey) {
+void GroupBacklogs::Review(groups::Backlog* backlog, const groups::GroupSurvey& survey) {
   const Session& session = owners_.SessionOf(*backlog);
   // The queue's definition can change at any time.
   const DeclaredQueue* const queue =
       session.of_queue() ? env_.declared.Of(backlog->group) : nullptr;
-  if (queue != nullptr && (IsOrderedQueue(env_, *queue) || queues_.Lends(session))) {
+  if (queue != nullptr && (groups::IsOrderedQueue(env_, *queue) || queues_.Lends(session))) {
     backlog->jobs.Reset();  // for the time when it is no longer an ordered queue
     backlog->jobs.Extend(session.last_sequence());
     backlog->moves_from = env_.now + OrderedMoves::kUndeclaredWaitMs;
@@ -133,29 +133,30 @@ void GroupBacklogs::Review(Backlog* backlog, const GroupSurvey& survey) {
   }
 }
 
-void GroupBacklogs::ReviewConnected(Backlog* backlog) {
+void GroupBacklogs::ReviewConnected(groups::Backlog* backlog) {
   if (workers_.RoomOf(owners_.SessionOf(*backlog), backlog->group.text()) > 0) {
     if (backlog->in_transit == 0) owners_.Set(backlog, State::kIdle);
-  } else if (backlog->state == State::kBusy && env_.now >= backlog->since + kLagMs) {
+  } else if (backlog->state == State::kBusy && env_.now >= backlog->since + groups::kLagMs) {
     owners_.Set(backlog, State::kLagging);
   }
 }
 
 // Under steady load, a queue that gets every new job would never be empty. So it stops taking them
 // once it holds only the latest. A single worker gains nothing from that, and keeps its order.
-void GroupBacklogs::ReviewHolder(Backlog* backlog, const GroupSurvey& survey) {
+void GroupBacklogs::ReviewHolder(groups::Backlog* backlog, const groups::GroupSurvey& survey) {
   if (backlog->in_transit == 0 && !taker_.HasJobs(backlog)) {
-    owners_.Set(backlog, BacklogOwners::StateWithoutJobs(*backlog));
+    owners_.Set(backlog, groups::BacklogOwners::StateWithoutJobs(*backlog));
   } else if (owners_.SessionOf(*backlog).of_queue()) {
-    owners_.SetTakesNew(backlog,
-                        survey.traits.workers <= 1 || env_.now >= backlog->drained_at + kLagMs);
+    owners_.SetTakesNew(
+        backlog, survey.traits.workers <= 1 || env_.now >= backlog->drained_at + groups::kLagMs);
   }
 }
 
-void GroupBacklogs::ReviewLeft(Backlog* backlog) {
+void GroupBacklogs::ReviewLeft(groups::Backlog* backlog) {
   Session& session = owners_.SessionOf(*backlog);
   // An ordered queue finds an offline session's QoS 2 jobs only by this backlog.
-  const bool sent_jobs_count = session.connected() || IsOrderedQueue(env_, backlog->group.text());
+  const bool sent_jobs_count =
+      session.connected() || groups::IsOrderedQueue(env_, backlog->group.text());
   bool holds = !cluster_.Serves(session.key) || backlog->in_transit > 0 ||
                backlog->jobs.Left(session) > 0 || backlog->jobs.at_most_gaps() ||
                (sent_jobs_count && session.stored.sent > 0);
@@ -170,7 +171,8 @@ void GroupBacklogs::ReviewLeft(Backlog* backlog) {
   owners_.Erase(backlog);
 }
 
-bool GroupBacklogs::IsHandedOver(const Backlog& backlog, const GroupSurvey& survey) const {
+bool GroupBacklogs::IsHandedOver(const groups::Backlog& backlog,
+                                 const groups::GroupSurvey& survey) const {
   const Session& session = owners_.SessionOf(backlog);
   const TimeMs lasted = env_.now - backlog.since;
   if (owners_.IsOrdered(backlog.group.text())) {
@@ -180,7 +182,8 @@ bool GroupBacklogs::IsHandedOver(const Backlog& backlog, const GroupSurvey& surv
   if (!survey.traits.declared || session.of_queue()) return false;
   if (backlog.state == State::kHolding) return survey.sum.connected > 0 || lasted >= kReconnectMs;
   // By then, the jobs that were on their way to a lagging member have arrived.
-  return backlog.state == State::kLeft || (backlog.state == State::kLagging && lasted >= kPollMs);
+  return backlog.state == State::kLeft ||
+         (backlog.state == State::kLagging && lasted >= groups::kPollMs);
 }
 
 // --- notices and requests ---
@@ -205,7 +208,7 @@ void GroupBacklogs::OnPeerDown(NodeNumber peer) {
   }
 }
 
-Backlog* GroupBacklogs::NextToPull(const Group& group, const GroupSurvey& survey) {
+groups::Backlog* GroupBacklogs::NextToPull(const Group& group, const groups::GroupSurvey& survey) {
   for (const State state : {State::kLeft, State::kHolding, State::kLagging}) {
     for (const auto& [token, backlog] : group.in(state)) {
       const Session& session = owners_.SessionOf(*backlog);
@@ -219,12 +222,13 @@ Backlog* GroupBacklogs::NextToPull(const Group& group, const GroupSurvey& survey
   return nullptr;
 }
 
-void GroupBacklogs::Serve(const std::string& name, const Group& group, const GroupSurvey& survey) {
+void GroupBacklogs::Serve(const std::string& name, const Group& group,
+                          const groups::GroupSurvey& survey) {
   if (survey.sum.connected == 0 && !pullers_.contains(name)) return;
   Pullers& pullers = pullers_[name];
   for (const uint64_t id : group.ended)
     ended_.Serve(id, name, &pullers.asking);
-  Backlog* backlog = NextToPull(group, survey);
+  groups::Backlog* backlog = NextToPull(group, survey);
   for (; !pullers.asking.empty(); backlog = NextToPull(group, survey)) {
     const Demand demand = pullers.asking.front();
     if (backlog == nullptr || !taker_.HasJobs(backlog, demand)) {
@@ -255,9 +259,9 @@ void GroupBacklogs::BeginHoldBack(const Demand& demand, HoldBack* hold_back) con
   }
 }
 
-void GroupBacklogs::ReviewHoldBack(const GroupSurvey& survey, HoldBack* hold_back) const {
+void GroupBacklogs::ReviewHoldBack(const groups::GroupSurvey& survey, HoldBack* hold_back) const {
   if (!hold_back->shard) return;
-  const auto has_worker = [&](const GroupSurvey::Place& place) {
+  const auto has_worker = [&](const groups::GroupSurvey::Place& place) {
     return place.served && place.weight.has_connected_worker() &&
            cluster_.ShardOf(place.to) == hold_back->shard;
   };
@@ -269,8 +273,8 @@ void GroupBacklogs::ReviewHoldBack(const GroupSurvey& survey, HoldBack* hold_bac
   }
 }
 
-void GroupBacklogs::Notify(const std::string& name, Backlog* backlog, const GroupSurvey& survey,
-                           Pullers* pullers) {
+void GroupBacklogs::Notify(const std::string& name, groups::Backlog* backlog,
+                           const groups::GroupSurvey& survey, Pullers* pullers) {
   const State state = backlog == nullptr ? State::kHolding : backlog->state;
   const bool offline = state == State::kHolding;
   pullers->quiet_since = std::min(pullers->quiet_since, env_.now);
@@ -279,7 +283,7 @@ void GroupBacklogs::Notify(const std::string& name, Backlog* backlog, const Grou
   notice.only_suspects = backlog != nullptr && !taker_.HasJobs(backlog, {.suspects = 0});
   if (backlog == nullptr || !taker_.HasSuspects(backlog)) pullers->hold_back = {};
   ReviewHoldBack(survey, &pullers->hold_back);
-  for (const GroupSurvey::Place& place : survey.places) {
+  for (const groups::GroupSurvey::Place& place : survey.places) {
     if (!place.served || place.weight.connected == 0 || (place.weight.watching && !offline))
       continue;
     const ShardAddress to = cluster_.ShardOf(place.to);
@@ -292,4 +296,4 @@ void GroupBacklogs::Notify(const std::string& name, Backlog* backlog, const Grou
   }
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

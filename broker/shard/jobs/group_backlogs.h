@@ -21,7 +21,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/route_sync/route_replica.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class GroupBacklogs final
     : public Module,
@@ -42,9 +42,9 @@ class GroupBacklogs final
   static constexpr size_t kMostLeft = 256;
   static constexpr size_t kGroupsATurn = 1'000;
 
-  GroupBacklogs(Uses uses, const Workers* workers, BacklogOwners* owners, JobTaker* taker,
-                OrderedMoves* ordered, OrderedQueues* queues, EndedSessions* ended,
-                AckDeadlines* deadlines, routes::RouteReplica* routes, Alarm* alarm)
+  GroupBacklogs(Uses uses, const groups::Workers* workers, groups::BacklogOwners* owners,
+                JobTaker* taker, OrderedMoves* ordered, OrderedQueues* queues, EndedSessions* ended,
+                AckDeadlines* deadlines, routes::RouteReplica* routes, groups::Alarm* alarm)
       : Uses(uses),
         workers_(*workers),
         owners_(*owners),
@@ -68,8 +68,8 @@ class GroupBacklogs final
   void Run();
 
  private:
-  using Group = BacklogOwners::Group;
-  using State = Backlog::State;
+  using Group = groups::BacklogOwners::Group;
+  using State = groups::Backlog::State;
 
   struct Notice {
     JobNotice mail;
@@ -95,35 +95,35 @@ class GroupBacklogs final
   void PollGroups();
   void CheckGroup(const std::string& name, bool polled);
   // Makes the changes of state that no event causes.
-  void Review(Backlog* backlog, const GroupSurvey& survey);
-  void ReviewConnected(Backlog* backlog);
-  void ReviewHolder(Backlog* backlog, const GroupSurvey& survey);
-  void ReviewLeft(Backlog* backlog);
+  void Review(groups::Backlog* backlog, const groups::GroupSurvey& survey);
+  void ReviewConnected(groups::Backlog* backlog);
+  void ReviewHolder(groups::Backlog* backlog, const groups::GroupSurvey& survey);
+  void ReviewLeft(groups::Backlog* backlog);
   // Returns true if the jobs leave without a request: for the declared queue, or by their keys.
-  bool IsHandedOver(const Backlog& backlog, const GroupSurvey& survey) const;
+  bool IsHandedOver(const groups::Backlog& backlog, const groups::GroupSurvey& survey) const;
   // Returns the backlog that workers pull from next, or null.
-  Backlog* NextToPull(const Group& group, const GroupSurvey& survey);
-  void Serve(const std::string& name, const Group& group, const GroupSurvey& survey);
+  groups::Backlog* NextToPull(const Group& group, const groups::GroupSurvey& survey);
+  void Serve(const std::string& name, const Group& group, const groups::GroupSurvey& survey);
   // Call when a demand has been answered, and suspects still wait.
   void BeginHoldBack(const Demand& demand, HoldBack* hold_back) const;
-  void ReviewHoldBack(const GroupSurvey& survey, HoldBack* hold_back) const;
+  void ReviewHoldBack(const groups::GroupSurvey& survey, HoldBack* hold_back) const;
   // backlog: null if only ended sessions have jobs.
-  void Notify(const std::string& name, Backlog* backlog, const GroupSurvey& survey,
+  void Notify(const std::string& name, groups::Backlog* backlog, const groups::GroupSurvey& survey,
               Pullers* pullers);
 
-  const Workers& workers_;
-  BacklogOwners& owners_;
+  const groups::Workers& workers_;
+  groups::BacklogOwners& owners_;
   JobTaker& taker_;
   OrderedMoves& ordered_;
   OrderedQueues& queues_;
   EndedSessions& ended_;
   AckDeadlines& deadlines_;
   routes::RouteReplica& routes_;
-  Alarm& alarm_;
+  groups::Alarm& alarm_;
   std::map<std::string, Pullers> pullers_;  // by group
   TimeMs poll_at_ = 0;
   std::string polled_up_to_;  // empty: no pass over the groups is under way
   size_t polled_ = 0;         // backlogs visited in this pass
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

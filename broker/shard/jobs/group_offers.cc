@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms,
                        Done done) {
@@ -22,7 +22,7 @@ void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries
 
 void GroupOffers::Advance(uint64_t number) {
   Round& round = rounds_.at(number);
-  const GroupSurvey survey = owners_.Survey(round.group);
+  const groups::GroupSurvey survey = owners_.Survey(round.group);
   round.paced = survey.traits.declared && !owners_.IsOrdered(round.group);
   while (round.stage != Stage::kOver && !round.interrupted) {
     Wave wave = round.stage == Stage::kAsk         ? PlanAsking(&round, survey)
@@ -37,17 +37,17 @@ void GroupOffers::Advance(uint64_t number) {
 }
 
 // Every shard is asked once for every QoS 2 message, since the member that has it may have left.
-GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const GroupSurvey& survey) const {
+GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const groups::GroupSurvey& survey) const {
   std::vector<size_t> entries;
   for (size_t i = 0; i < round->entries.size(); ++i) {
     if (round->entries[i].dedup_id != 0) entries.push_back(i);
   }
   if (round->terms.doubt_since == kNever || entries.empty()) return {};
   const std::optional<uint64_t> asked_at = std::exchange(round->asked_at, cluster_.moves());
-  const bool reaches_all = cluster_.KnowsAllRoutes(env_.now) &&
-                           !search_.FindAwaited(round->group) &&
-                           std::ranges::all_of(survey.places, &GroupSurvey::Place::served) &&
-                           (!asked_at || asked_at == round->asked_at);
+  const bool reaches_all =
+      cluster_.KnowsAllRoutes(env_.now) && !search_.FindAwaited(round->group) &&
+      std::ranges::all_of(survey.places, &groups::GroupSurvey::Place::served) &&
+      (!asked_at || asked_at == round->asked_at);
   if (!reaches_all && env_.now < round->terms.doubt_since + publish::JobSearch::kDoubtMs) {
     std::ranges::replace(round->outcome.fates, Fate::kOpen, Fate::kLater);
     return {};
@@ -72,7 +72,7 @@ GroupOffers::Wave GroupOffers::PlanRequested(Round* round) const {
   return wave;
 }
 
-GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey& survey) {
+GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const groups::GroupSurvey& survey) {
   const routing::RouteTable::SharedRoute route = RouteOf(round, survey);
   Wave wave;
   for (size_t i = 0; i < round.entries.size() && !route.shares.empty(); ++i) {
@@ -86,12 +86,12 @@ GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey&
 }
 
 routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
-                                                      const GroupSurvey& survey) const {
+                                                      const groups::GroupSurvey& survey) const {
   routing::RouteTable::SharedRoute route{round.group, {}, survey.number};
-  const std::vector<GroupSurvey::Place>& first = round.terms.first.places;
+  const std::vector<groups::GroupSurvey::Place>& first = round.terms.first.places;
   const bool returns =
       survey.traits.declared && (round.terms.dead || !owners_.IsOrdered(round.group));
-  for (const GroupSurvey::Place& place : survey.places) {
+  for (const groups::GroupSurvey::Place& place : survey.places) {
     if (!place.served) continue;
     if (round.stage == Stage::kQueue || round.stage == Stage::kAnybody) {
       if (returns ? !place.weight.declared : round.stage == Stage::kQueue) continue;
@@ -132,7 +132,7 @@ GroupOffer::Kind GroupOffers::KindOf(Stage stage) {
   }
 }
 
-void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
+void GroupOffers::EndStage(Round* round, const groups::GroupSurvey& survey) const {
   const Stage ended = round->stage;
   round->stage = static_cast<Stage>(static_cast<uint8_t>(ended) + 1);
   if (round->terms.asks_only) {
@@ -140,7 +140,7 @@ void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
     std::ranges::replace(round->outcome.fates, Fate::kOpen, Fate::kNobody);
     return;
   }
-  const bool only_queue = round->terms.dead || IsOrderedQueue(env_, round->group);
+  const bool only_queue = round->terms.dead || groups::IsOrderedQueue(env_, round->group);
   const bool asked_all = cluster_.KnowsAllRoutes(env_.now) &&
                          std::all_of(survey.places.begin(), survey.places.end(),
                                      [](const auto& place) { return place.served; });
@@ -269,4 +269,4 @@ void GroupOffers::Finish(uint64_t number) {
   round.done(std::move(round.outcome));
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

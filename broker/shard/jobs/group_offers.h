@@ -20,12 +20,12 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/dispatcher.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 // The members that were connected when an ordered move began. They get the whole backlog, so that a
 // key is not split between members.
 struct FirstMembers {
-  std::vector<GroupSurvey::Place> places;  // empty: the members in state kReceiving
+  std::vector<groups::GroupSurvey::Place> places;  // empty: the members in state kReceiving
   TimeMs since = 0;
 };
 
@@ -43,7 +43,7 @@ struct OrderedMove {
   FirstMembers first;
   bool returned = false;         // see GroupOffers::Outcome
   TimeMs blocks_since = kNever;  // since when the reconnected client has waited
-  Pause pause;                   // the latest pause
+  groups::Pause pause;           // the latest pause
 };
 
 class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> {
@@ -71,8 +71,9 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   // Called once, maybe before Give() returns.
   using Done = std::function<void(Outcome)>;
 
-  GroupOffers(Uses uses, BacklogOwners* owners, SharePicker* picker, BacklogReceiver* receiver,
-              publish::Dispatcher* dispatcher, const publish::JobSearch* search)
+  GroupOffers(Uses uses, groups::BacklogOwners* owners, groups::SharePicker* picker,
+              BacklogReceiver* receiver, publish::Dispatcher* dispatcher,
+              const publish::JobSearch* search)
       : Uses(uses),
         owners_(*owners),
         picker_(*picker),
@@ -123,13 +124,14 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
 
   // Sends the next offers, or ends the round.
   void Advance(uint64_t number);
-  Wave PlanAsking(Round* round, const GroupSurvey& survey) const;
+  Wave PlanAsking(Round* round, const groups::GroupSurvey& survey) const;
   Wave PlanRequested(Round* round) const;
-  Wave PlanGiving(const Round& round, const GroupSurvey& survey);
+  Wave PlanGiving(const Round& round, const groups::GroupSurvey& survey);
   // The part of the group's route that the stage chooses from.
-  routing::RouteTable::SharedRoute RouteOf(const Round& round, const GroupSurvey& survey) const;
+  routing::RouteTable::SharedRoute RouteOf(const Round& round,
+                                           const groups::GroupSurvey& survey) const;
   static GroupOffer::Kind KindOf(Stage stage);
-  void EndStage(Round* round, const GroupSurvey& survey) const;
+  void EndStage(Round* round, const groups::GroupSurvey& survey) const;
   void Send(uint64_t number, Round* round, ShardAddress to, std::vector<size_t> entries);
   void Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const;
   // Sends a message as an ordinary publish. The caller holds a count of Round::unanswered.
@@ -138,8 +140,8 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   void CountAnswer(uint64_t number);
   void Finish(uint64_t number);
 
-  BacklogOwners& owners_;
-  SharePicker& picker_;
+  groups::BacklogOwners& owners_;
+  groups::SharePicker& picker_;
   BacklogReceiver& receiver_;
   publish::Dispatcher& dispatcher_;
   const publish::JobSearch& search_;
@@ -148,4 +150,4 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   std::map<uint64_t, Sent> sent_;  // by token
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -6,7 +6,7 @@
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/topology/lane_mail.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using session::Session;
 
@@ -46,7 +46,7 @@ void ForgetInheritedJobs(Journal* journal, Session* queue) {
 
 void RestoreInheritedJobs(const Env& env, SessionTable* sessions) {
   for (const DeclaredQueue& declared : env.options.queues) {
-    Session* const queue = sessions->Find(ClientIdOf(declared));
+    Session* const queue = sessions->Find(groups::ClientIdOf(declared));
     if (queue == nullptr || !HasInheritanceMark(*queue) || queue->notes().inherited_messages > 0)
       continue;
     queue->notes().inherited_messages = queue->stored.messages;
@@ -57,7 +57,7 @@ void RestoreInheritedJobs(const Env& env, SessionTable* sessions) {
 void WarnOfExcess(const Env& env, const Session& queue, uint64_t* logged) {
   const session::QueueNotes* const notes = queue.notes_if_any();
   if (notes == nullptr || notes->inherited_messages <= *logged) return;
-  const DeclaredQueue& declared = *FindDeclared(env.options, queue.client_id());
+  const DeclaredQueue& declared = *groups::FindDeclared(env.options, queue.client_id());
   const auto check = [&](std::string_view key, uint64_t bound, uint64_t held) {
     if (bound == 0 || held <= bound) return;
     *logged = notes->inherited_messages;
@@ -74,4 +74,4 @@ void WarnOfExcess(const Env& env, const Session& queue, uint64_t* logged) {
   check("max_bytes", declared.max_bytes, queue.stored.bytes);
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

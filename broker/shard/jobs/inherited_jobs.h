@@ -8,7 +8,7 @@
 
 #include "broker/shard/kernel/services.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 void AddInheritedJob(Journal* journal, session::Session* queue, uint64_t cost);
 // Any job of the queue has ended.
@@ -20,4 +20,4 @@ void RestoreInheritedJobs(const Env& env, SessionTable* sessions);
 // Logs the bounds that the queue exceeds, if it has inherited more than `*logged` jobs.
 void WarnOfExcess(const Env& env, const session::Session& queue, uint64_t* logged);
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -11,7 +11,7 @@
 #include "broker/shard/groups/job_window.h"
 #include "broker/shard/groups/queue_names.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using queues::Fate;
 using session::Delivery;
@@ -119,8 +119,8 @@ void JobFailures::ReturnIfSuspect(Session* worker, PacketId id) {
   if (sent == nullptr || !worker->durable() || sent->delivery.qos != Qos::kAtLeastOnce) return;
   if (ordered_.LaneOf(*worker, id)) return;  // also if the queue has lost its order since
   const Delivery& job = sent->delivery;
-  if (IsSuspect(env_, job.share.text(), *job.message) && !IsOrderedQueue(env_, job.share.text()) &&
-      ended_.Return(*worker, job))
+  if (groups::IsSuspect(env_, job.share.text(), *job.message) &&
+      !groups::IsOrderedQueue(env_, job.share.text()) && ended_.Return(*worker, job))
     ends_.EndInFlight(*worker, sent, Fate::PassedOn());
 }
 
@@ -163,4 +163,4 @@ void JobFailures::Bury(const Session& worker, const InFlight& sent, LaneReport::
             {"reason", reason}});
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

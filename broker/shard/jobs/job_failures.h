@@ -14,7 +14,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/queues/delivery_ends.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class JobFailures : private Uses<Env, ClusterMap, Journal> {
  public:
@@ -50,4 +50,4 @@ class JobFailures : private Uses<Env, ClusterMap, Journal> {
   OrderedWorkers& ordered_;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

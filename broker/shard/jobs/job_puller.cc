@@ -6,7 +6,7 @@
 
 #include "broker/shard/groups/queue_names.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 namespace {
 
 // The worker has no right to its declared queue, or has followed it to a filter about which acl_url
@@ -15,7 +15,7 @@ namespace {
 bool IsBarredFrom(const Env& env, const Permissions& permissions, const session::Session& worker,
                   std::string_view group) {
   const bool judged = worker.access_epoch == permissions.epoch() && !worker.check_each;
-  if ((judged && !worker.asks_about_topics) || FindByGroup(env.options, group) == nullptr)
+  if ((judged && !worker.asks_about_topics) || groups::FindByGroup(env.options, group) == nullptr)
     return false;
   return permissions.RuleForFilter(permissions.PrincipalOf(worker), group).access ==
          auth::Access::kDeny;
@@ -26,7 +26,7 @@ TimeMs RestAfter(const GroupOffer& offer, const GroupAnswer& answer) {
   const auto has = [&](Verdict each) { return std::ranges::count(answer.verdicts, each) > 0; };
   if (has(Verdict::kTaken) || offer.paced) return 0;
   if (has(Verdict::kBusy)) return JobPuller::kPatienceMs;  // a quota keeps them from the workers
-  return has(Verdict::kAbsent) ? kPollMs : 0;
+  return has(Verdict::kAbsent) ? groups::kPollMs : 0;
 }
 
 }  // namespace
@@ -86,7 +86,7 @@ void JobPuller::Run() {
       if (over) workers_.HoldBack(name, 0);
       each = over ? groups_.erase(each) : std::next(each);
     }
-    poll_at_ = NextPoll(env_.now, groups_.size());
+    poll_at_ = groups::NextPoll(env_.now, groups_.size());
   }
   if (!groups_.empty()) alarm_.SetAt(poll_at_);
 }
@@ -119,7 +119,8 @@ void JobPuller::ListWorkers(const routing::SharedGroup& group) {
   for (const routing::Subscriber& member : group.members) {
     session::Session& worker = sessions_[member.session];
     if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
-    if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
+    if (stored && (!groups::IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker))))
+      continue;
     if (IsBarredFrom(env_, permissions_, worker, group.text())) continue;
     workers_here_.push_back(&worker);
   }
@@ -142,14 +143,14 @@ JobPuller::Room JobPuller::RoomOf(const std::string& name, uint8_t hold_back) {
     if (worker->lagging && owners_.HasJobsInTransit(*worker, name)) continue;
     worker->awaits_room = true;
     const uint32_t jobs = workers_.RoomOf(*worker, name);
-    const bool idle = jobs > 0 && (!declared || TakesSuspect(env_, *worker, *queue));
+    const bool idle = jobs > 0 && (!declared || groups::TakesSuspect(env_, *worker, *queue));
     const bool rests = declared && workers_.IsHeldBack(*worker) && !(idle && worker == held);
     room.jobs += rests ? 0 : jobs;
-    room.suspects += idle ? std::clamp(CreditOf(env_, *worker), 1U, jobs) : 0;
+    room.suspects += idle ? std::clamp(groups::CreditOf(env_, *worker), 1U, jobs) : 0;
     if (worker->has_queued() && workers_.IsAcknowledging(*worker))
       room.behind_queues += connections_[worker->connection].send_window();
   }
   return room;
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

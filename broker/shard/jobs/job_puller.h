@@ -17,7 +17,7 @@
 #include "broker/shard/groups/job_copies.h"
 #include "broker/shard/kernel/services.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class JobPuller final : public Module,
                         private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
@@ -25,8 +25,8 @@ class JobPuller final : public Module,
  public:
   static constexpr TimeMs kPatienceMs = 1'000;
 
-  JobPuller(Uses uses, Workers* workers, const BacklogOwners* owners, const JobCopies* copies,
-            Alarm* alarm)
+  JobPuller(Uses uses, groups::Workers* workers, const groups::BacklogOwners* owners,
+            const groups::JobCopies* copies, groups::Alarm* alarm)
       : Uses(uses), workers_(*workers), owners_(*owners), copies_(*copies), alarm_(*alarm) {}
 
   void OnMail(ShardAddress from, const JobNotice& notice);
@@ -64,14 +64,14 @@ class JobPuller final : public Module,
   // Also sets Session::awaits_room, and chooses the worker to hold back.
   Room RoomOf(const std::string& name, uint8_t hold_back);
 
-  Workers& workers_;
-  const BacklogOwners& owners_;
-  const JobCopies& copies_;
-  Alarm& alarm_;
+  groups::Workers& workers_;
+  const groups::BacklogOwners& owners_;
+  const groups::JobCopies& copies_;
+  groups::Alarm& alarm_;
   std::map<std::string, Group, std::less<>> groups_;
   std::set<std::string> due_;
   std::vector<session::Session*> workers_here_;  // reused, so that a pull allocates nothing
   TimeMs poll_at_ = 0;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -1,6 +1,6 @@
 #include "broker/shard/jobs/job_purges.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using queues::Fate;
 using session::Session;
@@ -30,11 +30,11 @@ void JobPurges::Begin(const std::string& group) {
 }
 
 void JobPurges::BeginWalk(const std::string& group, const Session& worker) {
-  queues::QueueWalk& walk = walks_[{group, worker.token()}];
+  QueueWalk& walk = walks_[{group, worker.token()}];
   walk.Reset(worker, worker.stored.cursor.next(), worker.last_sequence());
   walk.visit = [this, group](Session* queue, const session::StoredDelivery& job) {
     if (job.share.text() == group) End(queue, job);
-    return queues::QueueWalk::Step::kNext;
+    return QueueWalk::Step::kNext;
   };
   walk.on_stop = [this, &walk] {
     if (walk.over()) alarm_.SetNow();  // another walk may wait for its read
@@ -44,7 +44,7 @@ void JobPurges::BeginWalk(const std::string& group, const Session& worker) {
 void JobPurges::Run() {
   std::erase_if(walks_, [](const auto& each) { return each.second.over(); });
   for (auto& [key, walk] : walks_) {
-    alarm_.SetAt(env_.now + kPollMs);
+    alarm_.SetAt(env_.now + groups::kPollMs);
     walker_.Resume(&walk);
   }
 }
@@ -58,4 +58,4 @@ void JobPurges::End(Session* worker, const session::StoredDelivery& job) {
   }
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

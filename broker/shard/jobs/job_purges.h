@@ -13,11 +13,12 @@
 #include "broker/shard/groups/alarm.h"
 #include "broker/shard/jobs/queue_walker.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class JobPurges : private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
  public:
-  JobPurges(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer, Alarm* alarm)
+  JobPurges(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer,
+            groups::Alarm* alarm)
       : Uses(uses),
         stored_(*stored),
         deliverer_(*deliverer),
@@ -35,10 +36,10 @@ class JobPurges : private Uses<Env, ClusterMap, Journal, SessionTable, Subscript
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;
-  Alarm& alarm_;
-  queues::QueueWalker walker_;
+  groups::Alarm& alarm_;
+  QueueWalker walker_;
   // By group and the worker's token.
-  std::map<std::pair<std::string, uint64_t>, queues::QueueWalk> walks_;
+  std::map<std::pair<std::string, uint64_t>, QueueWalk> walks_;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

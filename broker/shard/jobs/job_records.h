@@ -14,7 +14,7 @@
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/queues/fate.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 // The same for whoever has the queue after a crash. Deduplication windows outlive the queue, whose
 // number a later one may have: the time tells their messages apart.
@@ -36,7 +36,7 @@ inline queues::Fate LostWithSession() {
 
 // Returns null if the group keeps no dead letters.
 inline const DeclaredQueue* FindWithDeadLetters(const Env& env, std::string_view group) {
-  return FindByGroup(env.options, group);
+  return groups::FindByGroup(env.options, group);
 }
 
 // Returns the dead letter for a sent QoS 2 job of an ended session. The letter keeps the job's
@@ -72,4 +72,4 @@ session::Enqueued RecordOf(uint64_t sequence, const Job& job) {
   return {sequence, job.message, {}, job.qos, false, 0, job.share, static_cast<uint32_t>(job.cost)};
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <string>
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using session::Session;
 
-bool JobTaker::MayTake(const Backlog& backlog) const {
+bool JobTaker::MayTake(const groups::Backlog& backlog) const {
   const Session& session = owners_.SessionOf(backlog);
   // The members of a node that stops are about to return on another one.
   return ended_.begun() && cluster_.Serves(session.key) &&
@@ -15,25 +15,25 @@ bool JobTaker::MayTake(const Backlog& backlog) const {
          (!connections_.draining || session.of_queue());
 }
 
-bool JobTaker::HasUnsearchedMemory(const Backlog& backlog) const {
+bool JobTaker::HasUnsearchedMemory(const groups::Backlog& backlog) const {
   const Session& session = owners_.SessionOf(backlog);
-  return backlog.state != Backlog::State::kMoving &&
+  return backlog.state != groups::Backlog::State::kMoving &&
          session.waiting_messages() > session.stored.messages &&
          backlog.searched_at != session.stored.cursor.next();
 }
 
-bool JobTaker::HasJobs(Backlog* backlog, const Demand& demand) const {
+bool JobTaker::HasJobs(groups::Backlog* backlog, const Demand& demand) const {
   const Session& session = owners_.SessionOf(*backlog);
   const bool suspects = HasSuspects(backlog);
   return (suspects && demand.suspects > 0) || HasUnsearchedMemory(*backlog) ||
          backlog->jobs.Front(session) != nullptr || backlog->jobs.Left(session) > 0;
 }
 
-bool JobTaker::Take(Backlog* backlog, const Demand& demand) {
+bool JobTaker::Take(groups::Backlog* backlog, const Demand& demand) {
   backlog->pulled_at = env_.now;
   if (TakeFromMemory(backlog, demand) || TakeFromPage(backlog, demand)) return true;
   const Session& session = owners_.SessionOf(*backlog);
-  const bool with_sent = !session.connected() || backlog->state == Backlog::State::kMoving;
+  const bool with_sent = !session.connected() || backlog->state == groups::Backlog::State::kMoving;
   session::QueueCursor* const cursor =
       backlog->jobs.BeginRead(session, {backlog->group, with_sent, env_.now});
   if (cursor != nullptr && pages_.free_reads > 0)
@@ -46,7 +46,7 @@ void JobTaker::TakePages() {
     OnPage(read->purpose, &read->page);
 }
 
-void JobTaker::OnPage(Backlog* backlog, CursorPage* page) {
+void JobTaker::OnPage(groups::Backlog* backlog, CursorPage* page) {
   const Session& session = owners_.SessionOf(*backlog);
   backlog->jobs.OnPage(session, page);
   owners_.Touch(backlog->group.text());
@@ -57,7 +57,7 @@ void JobTaker::OnPage(Backlog* backlog, CursorPage* page) {
             {"text", "further jobs wait until the session's other messages are consumed"}});
 }
 
-bool JobTaker::TakeFromMemory(Backlog* backlog, const Demand& demand) {
+bool JobTaker::TakeFromMemory(groups::Backlog* backlog, const Demand& demand) {
   if (!HasUnsearchedMemory(*backlog)) return false;
   Session& session = owners_.SessionOf(*backlog);
   const std::vector<session::Delivery> jobs =
@@ -68,9 +68,9 @@ bool JobTaker::TakeFromMemory(Backlog* backlog, const Demand& demand) {
 }
 
 // A worker that asks gets either suspects or other jobs.
-bool JobTaker::TakeFromPage(Backlog* backlog, const Demand& demand) {
+bool JobTaker::TakeFromPage(groups::Backlog* backlog, const Demand& demand) {
   Session& session = owners_.SessionOf(*backlog);
-  JobReader& reader = backlog->jobs;
+  groups::JobReader& reader = backlog->jobs;
   const bool suspects = demand.suspects > 0 && reader.HasSuspect(session);
   std::vector<session::StoredDelivery> jobs;
   uint64_t bytes = 0;
@@ -86,10 +86,10 @@ bool JobTaker::TakeFromPage(Backlog* backlog, const Demand& demand) {
 }
 
 template <class Jobs>
-void JobTaker::Send(Backlog* backlog, const Jobs& jobs, const Demand& demand) {
+void JobTaker::Send(groups::Backlog* backlog, const Jobs& jobs, const Demand& demand) {
   Session& session = owners_.SessionOf(*backlog);
-  const bool left = backlog->state == Backlog::State::kLeft;
-  if (left || backlog->state == Backlog::State::kLagging) {
+  const bool left = backlog->state == groups::Backlog::State::kLeft;
+  if (left || backlog->state == groups::Backlog::State::kLagging) {
     env_.stats.jobs_reclaimed.Add(jobs.size());
     for (size_t i = 0; tracing_.on() && i < jobs.size(); ++i) {
       tracing_.Note(trace::Step::kQueued, session, *jobs[i].message,
@@ -99,7 +99,7 @@ void JobTaker::Send(Backlog* backlog, const Jobs& jobs, const Demand& demand) {
   }
   ++backlog->in_transit;
   const auto done = [this, token = session.token(), group = backlog->group] {
-    Backlog* const source = owners_.Find(token, group.text());
+    groups::Backlog* const source = owners_.Find(token, group.text());
     if (source != nullptr && source->in_transit > 0) --source->in_transit;
     owners_.Touch(group.text());
   };
@@ -108,4 +108,4 @@ void JobTaker::Send(Backlog* backlog, const Jobs& jobs, const Demand& demand) {
   deliverer_.Pump(session);
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -13,39 +13,40 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/deliverer.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class JobTaker : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, Tracing> {
  public:
   static constexpr size_t kReads = 32;
 
-  JobTaker(Uses uses, BacklogOwners* owners, EndedSessions* ended, publish::Deliverer* deliverer)
+  JobTaker(Uses uses, groups::BacklogOwners* owners, EndedSessions* ended,
+           publish::Deliverer* deliverer)
       : Uses(uses), owners_(*owners), ended_(*ended), deliverer_(*deliverer) {}
 
   // Returns false while the backlog's partition is loading or leaving.
-  bool MayTake(const Backlog& backlog) const;
+  bool MayTake(const groups::Backlog& backlog) const;
   // Returns false if the backlog has no job that could meet the demand now.
-  bool HasJobs(Backlog* backlog, const Demand& demand = {}) const;
-  bool HasSuspects(Backlog* backlog) const {
+  bool HasJobs(groups::Backlog* backlog, const Demand& demand = {}) const;
+  bool HasSuspects(groups::Backlog* backlog) const {
     return backlog->jobs.HasSuspect(owners_.SessionOf(*backlog));
   }
   // Returns false if it has taken nothing. The group is touched when a page or a transit has ended.
-  bool Take(Backlog* backlog, const Demand& demand);
+  bool Take(groups::Backlog* backlog, const Demand& demand);
   void TakePages();
 
  private:
-  void OnPage(Backlog* backlog, CursorPage* page);
-  bool HasUnsearchedMemory(const Backlog& backlog) const;
-  bool TakeFromMemory(Backlog* backlog, const Demand& demand);
-  bool TakeFromPage(Backlog* backlog, const Demand& demand);
+  void OnPage(groups::Backlog* backlog, CursorPage* page);
+  bool HasUnsearchedMemory(const groups::Backlog& backlog) const;
+  bool TakeFromMemory(groups::Backlog* backlog, const Demand& demand);
+  bool TakeFromPage(groups::Backlog* backlog, const Demand& demand);
   template <class Jobs>
-  void Send(Backlog* backlog, const Jobs& jobs, const Demand& demand);
+  void Send(groups::Backlog* backlog, const Jobs& jobs, const Demand& demand);
 
-  BacklogOwners& owners_;
+  groups::BacklogOwners& owners_;
   EndedSessions& ended_;
   publish::Deliverer& deliverer_;
-  PageReads<Backlog*> pages_{&journal_.queues(),
-                             {EndedSessions::kPageMessages, EndedSessions::kPageBytes, kReads}};
+  PageReads<groups::Backlog*> pages_{
+      &journal_.queues(), {EndedSessions::kPageMessages, EndedSessions::kPageBytes, kReads}};
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -9,7 +9,7 @@
 #include "broker/session/session.h"
 #include "broker/shard/groups/share_picker.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 // --- workers ---
 
@@ -53,7 +53,8 @@ void Lanes::ChooseWorker(Lane lane, State* state) {
   state->worker = nullptr;
   for (auto& [id, worker] : workers_) {
     if (worker.report.window == 0 || std::ranges::count(state->declined, id) > 0) continue;
-    if (state->worker == nullptr || Worth(lane, worker.hash) > Worth(lane, state->worker->hash))
+    if (state->worker == nullptr ||
+        groups::Worth(lane, worker.hash) > groups::Worth(lane, state->worker->hash))
       state->worker = &worker;
   }
   Review(lane, state);
@@ -358,4 +359,4 @@ void Lanes::CheckInvariants() const {
     SKEIN_CHECK(state.out == out[lane]);
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -21,7 +21,7 @@
 #include "broker/shard/topology/lane_mail.h"
 #include "broker/shard/topology/shard_address.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 // Why the jobs of some lanes wait, for operators.
 struct HoldUp {
@@ -162,4 +162,4 @@ class Lanes {
   uint64_t reads_ = 0;   // the positions that need a page take turns
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

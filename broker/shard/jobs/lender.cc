@@ -5,7 +5,7 @@
 
 #include "broker/base/overloaded.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 void Lender::OnMail(ShardAddress from, LoanRequest request) {
   if (request.kind == LoanRequest::Kind::kBorrow) return Lend(from);
@@ -72,4 +72,4 @@ bool Lender::DelaysHandover(session::PartitionId partition) {
   return !loans_[partition].empty();
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

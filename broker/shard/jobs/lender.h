@@ -16,12 +16,12 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/receipts/pending_receipts.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class Lender final : public Module, private Uses<Env, Partitions, Journal, Postbox> {
  public:
-  Lender(Uses uses, const JobCopies* copies, EndedSessions* ended, publish::DedupWindow* window,
-         receipts::PendingReceipts* receipts)
+  Lender(Uses uses, const groups::JobCopies* copies, EndedSessions* ended,
+         publish::DedupWindow* window, receipts::PendingReceipts* receipts)
       : Uses(uses), copies_(*copies), ended_(*ended), window_(*window), receipts_(*receipts) {}
 
   void OnMail(ShardAddress from, LoanRequest request);
@@ -48,7 +48,7 @@ class Lender final : public Module, private Uses<Env, Partitions, Journal, Postb
   void Apply(ShardAddress from, session::PartitionId partition, LoanEntry* entry);
   void Confirm(session::Lsn durable);
 
-  const JobCopies& copies_;
+  const groups::JobCopies& copies_;
   EndedSessions& ended_;
   publish::DedupWindow& window_;
   receipts::PendingReceipts& receipts_;
@@ -56,4 +56,4 @@ class Lender final : public Module, private Uses<Env, Partitions, Journal, Postb
   std::deque<Write> writes_;  // not durable yet
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

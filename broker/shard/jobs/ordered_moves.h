@@ -11,7 +11,7 @@
 #include "broker/shard/jobs/job_taker.h"
 #include "broker/shard/route_sync/route_replica.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class OrderedMoves : private Uses<Env, ClusterMap> {
  public:
@@ -21,10 +21,11 @@ class OrderedMoves : private Uses<Env, ClusterMap> {
   // A queue loses its declaration before its deletion ends its jobs. They must not move meanwhile.
   static constexpr TimeMs kUndeclaredWaitMs = 10'000;
   static constexpr TimeMs kLeastPauseMs = 20;
-  static constexpr TimeMs kMostPauseMs = PausedGroups::kMostMs;
+  static constexpr TimeMs kMostPauseMs = groups::PausedGroups::kMostMs;
 
-  OrderedMoves(Uses uses, BacklogOwners* owners, JobTaker* taker, const EndedSessions* ended,
-               publish::Deliverer* deliverer, PausedGroups* paused, routes::RouteReplica* routes)
+  OrderedMoves(Uses uses, groups::BacklogOwners* owners, JobTaker* taker,
+               const EndedSessions* ended, publish::Deliverer* deliverer,
+               groups::PausedGroups* paused, routes::RouteReplica* routes)
       : Uses(uses),
         owners_(*owners),
         taker_(*taker),
@@ -34,25 +35,25 @@ class OrderedMoves : private Uses<Env, ClusterMap> {
         routes_(*routes) {}
 
   // Begins or continues the group's move.
-  void Advance(const BacklogOwners::Group& group, const GroupSurvey& survey);
+  void Advance(const groups::BacklogOwners::Group& group, const groups::GroupSurvey& survey);
   // Pauses an ordered group until the jobs of a member that unsubscribes have moved.
   void BeginDeparture(session::Session& member, routing::FilterId group, std::string_view text);
   void EndDepartures();
   // next: the state of an offline member.
-  void End(Backlog* backlog, Backlog::State next);
+  void End(groups::Backlog* backlog, groups::Backlog::State next);
 
  private:
-  void Continue(Backlog* backlog, const GroupSurvey& survey);
-  void SetPausing(Backlog* backlog, bool pausing);
+  void Continue(groups::Backlog* backlog, const groups::GroupSurvey& survey);
+  void SetPausing(groups::Backlog* backlog, bool pausing);
   // Returns true if publishers have had time to learn of the pause.
-  bool IsKnown(const Pause& pause);
+  bool IsKnown(const groups::Pause& pause);
 
-  BacklogOwners& owners_;
+  groups::BacklogOwners& owners_;
   JobTaker& taker_;
   const EndedSessions& ended_;
   publish::Deliverer& deliverer_;
-  PausedGroups& paused_;
+  groups::PausedGroups& paused_;
   routes::RouteReplica& routes_;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

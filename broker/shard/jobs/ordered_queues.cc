@@ -7,7 +7,7 @@
 #include "broker/session/job_labels.h"
 #include "broker/shard/groups/queue_names.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 using Outcome = LaneReport::Outcome;
 using session::Session;
@@ -81,7 +81,7 @@ void OrderedQueues::Purge(std::string_view client_id, absl::FunctionRef<void()> 
     }
     queue.renumbered[job->lent_as] = job->entry.sequence;
   });
-  owners_.OnGiven(group.text(), *session, Backlog::State::kHolding);
+  owners_.OnGiven(group.text(), *session, groups::Backlog::State::kHolding);
   queue.session = {session->slot(), session->token()};
   queue.key = session->key;
   queue.cursor.Cancel();
@@ -95,7 +95,7 @@ Session* OrderedQueues::SessionOf(const Queue& queue) const {
   Session* const session = sessions_.Find(queue.session);
   const bool serves = session != nullptr && cluster_.Serves(session->key) &&
                       !session->subscriptions.empty() &&
-                      FindDeclared(env_.options, session->client_id()) != nullptr;
+                      groups::FindDeclared(env_.options, session->client_id()) != nullptr;
   return serves ? session : nullptr;
 }
 
@@ -131,7 +131,7 @@ void OrderedQueues::Run() {
   const bool polls = env_.now >= poll_at_;
   if (polls) {
     EndUnserved();
-    poll_at_ = NextPoll(env_.now, queues_.size());
+    poll_at_ = groups::NextPoll(env_.now, queues_.size());
   }
   for (auto& [name, queue] : queues_) {
     Session* const session = sessions_.Find(queue.session);
@@ -272,7 +272,7 @@ void OrderedQueues::OnMail(ShardAddress from, const LaneReport& report) {
   if (session == nullptr || shard == queue.shards.end()) return;
   if (report.restart) {
     // Until a replaced owner learns of it, each epoch of one owner ends that of the other.
-    queue.begins_at = queue.asked_at + kPollMs;
+    queue.begins_at = queue.asked_at + groups::kPollMs;
     return Restart(&queue);
   }
   shard->second = {true, shard->second.received + report.results.size()};
@@ -353,7 +353,7 @@ void OrderedQueues::OnPage(Queue* queue, uint64_t last, CursorPage* page) {
     const Qos qos = acknowledged ? entry.qos : Qos::kAtMostOnce;
     if (qos == Qos::kExactlyOnce && entry.sequence < queue->doubt_below)
       queue->doubts.push_back(entry.sequence);
-    const Lane lane = LaneOf(queue->strategy, message);
+    const Lane lane = groups::LaneOf(queue->strategy, message);
     jobs.push_back({std::move(entry), lane, qos});
   }
   queue->lanes.OnPage(page->from, std::max(page->next, page->end ? last + 1 : 0), std::move(jobs));
@@ -402,7 +402,7 @@ void OrderedQueues::OnAnswerAboutDoubts(Queue* queue, const std::vector<uint64_t
       queue->lanes.Remove(job);
     } else {
       queue->doubts.push_back(asked[i]);
-      queue->asks_at = env_.now + kPollMs;
+      queue->asks_at = env_.now + groups::kPollMs;
     }
   }
 }
@@ -497,4 +497,4 @@ void OrderedQueues::OnRemoved(const Session& queue, uint64_t sequence) {
   }
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

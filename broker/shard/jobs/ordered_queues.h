@@ -22,7 +22,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/deliverer.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class OrderedQueues final
     : public Module,
@@ -33,11 +33,11 @@ class OrderedQueues final
   // A job that all workers have declined is offered again after so long.
   static constexpr TimeMs kRetryMs = 5'000;
   // Each of them may leave a gap, which the queue's row has to list.
-  static constexpr uint64_t kMostPassed = JobReader::kMostGaps;
+  static constexpr uint64_t kMostPassed = groups::JobReader::kMostGaps;
 
-  OrderedQueues(Uses uses, BacklogOwners* owners, publish::Deliverer* deliverer,
+  OrderedQueues(Uses uses, groups::BacklogOwners* owners, publish::Deliverer* deliverer,
                 queues::StoredQueues* stored, receipts::Receipts* receipts, GroupOffers* offers,
-                EndedSessions* ended, Alarm* alarm)
+                EndedSessions* ended, groups::Alarm* alarm)
       : Uses(uses),
         owners_(*owners),
         deliverer_(*deliverer),
@@ -152,13 +152,13 @@ class OrderedQueues final
   bool Settle(Queue* queue, session::Session* session, const Result& result,
               session::StoredDelivery* job);
 
-  BacklogOwners& owners_;
+  groups::BacklogOwners& owners_;
   publish::Deliverer& deliverer_;
   queues::StoredQueues& stored_;
   receipts::Receipts& receipts_;
   GroupOffers& offers_;
   EndedSessions& ended_;
-  Alarm& alarm_;
+  groups::Alarm& alarm_;
   std::map<std::string, Queue, std::less<>> queues_;  // by name
   PageReads<Fetched> pages_{
       &journal_.queues(),
@@ -166,4 +166,4 @@ class OrderedQueues final
   TimeMs poll_at_ = 0;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

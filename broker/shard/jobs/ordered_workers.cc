@@ -7,7 +7,7 @@
 #include "broker/shard/groups/share_picker.h"
 #include "broker/shard/publish/make_delivery.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 namespace {
 
 bool IsJobOf(std::string_view queue, const routing::ShareRef& share) {
@@ -81,7 +81,7 @@ void OrderedWorkers::AddWorkers(Queue* queue) {
       AddIfWorker(queue, sessions_[member.session]);
   }
   if (const auto group = owners_.groups().find(text); group != owners_.groups().end()) {
-    for (const auto& [token, backlog] : group->second.in(Backlog::State::kLeft))
+    for (const auto& [token, backlog] : group->second.in(groups::Backlog::State::kLeft))
       AddIfWorker(queue, owners_.SessionOf(*backlog));
   }
   to_report_.insert(queue->name);
@@ -204,7 +204,7 @@ const routing::Subscriber* OrderedWorkers::MemberOf(const Queue& queue,
   for (const auto& [filter, handle] : session.subscriptions) {
     const routing::Subscriber& member = subscriptions_.At(handle);
     if (declared->HasGroup(subscriptions_.text(filter)))
-      return IsWorker(member) ? &member : nullptr;
+      return groups::IsWorker(member) ? &member : nullptr;
   }
   return nullptr;
 }
@@ -226,9 +226,9 @@ bool OrderedWorkers::Review(Worker* worker) {
   LaneReport::Worker now{worker->session.token, worker->told.client_id, 0, {}};
   if (session != nullptr) now.client_id = session->client_id();
   if (member != nullptr) {
-    now.window = static_cast<uint32_t>(
-        std::min<size_t>(connections_[session->connection].send_window(),
-                         JobWindowOf(env_, *session, *FindQueue(env_.options.queues, queue.name))));
+    now.window = static_cast<uint32_t>(std::min<size_t>(
+        connections_[session->connection].send_window(),
+        groups::JobWindowOf(env_, *session, *FindQueue(env_.options.queues, queue.name))));
   }
   if (worker->needs_scan || !worker->told.held.empty() || worker->told.token == 0) {
     for (const auto& [id, job] : worker->running) {
@@ -238,7 +238,7 @@ bool OrderedWorkers::Review(Worker* worker) {
   now.gone = worker->scanned && worker->running.empty() && (!connected || !queue.owner);
   if (worker->scanned && now != worker->told) queue.changes.push_back(worker->told = now);
   if (!now.gone && (worker->needs_scan || !worker->inbox.empty()))
-    poll_at_ = std::min(poll_at_, NextPoll(env_.now, workers_.size()));
+    poll_at_ = std::min(poll_at_, groups::NextPoll(env_.now, workers_.size()));
   return !now.gone;
 }
 
@@ -370,7 +370,7 @@ bool OrderedWorkers::Send(Worker* worker, Session* session, const routing::Subsc
   if (outbound.in_flight() == 0) outbound.NoteMove(env_.now);
   const InFlight& sent = outbound.Send(
       publish::MakeDelivery(publication, Qos::kAtLeastOnce, retain, member.identifiers()));
-  if (session->had_retry) NoteSent(env_, session, sent);
+  if (session->had_retry) groups::NoteSent(env_, session, sent);
   journal_.OnPacketIdUsed(*session, sent.id);
   worker->running[sent.id] = {Running::Kind::kLent, job.name};
   sender_.SendLentJob(
@@ -467,4 +467,4 @@ void OrderedWorkers::Report(Queue* queue) {
   unsent_.push_back({queue->moved_at, queue->owner, std::move(report)});
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

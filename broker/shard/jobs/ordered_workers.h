@@ -24,7 +24,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/deliverer.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 class OrderedWorkers final : public Module,
                              private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
@@ -38,8 +38,9 @@ class OrderedWorkers final : public Module,
   static constexpr TimeMs kAnyLaneMs = 5'000;
 
   OrderedWorkers(Uses uses, const clients::Access* access, publish::Sender* sender,
-                 publish::Deliverer* deliverer, BacklogOwners* owners, const Workers* workers,
-                 const JobCopies* copies, Alarm* alarm)
+                 publish::Deliverer* deliverer, groups::BacklogOwners* owners,
+                 const groups::Workers* workers, const groups::JobCopies* copies,
+                 groups::Alarm* alarm)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -152,10 +153,10 @@ class OrderedWorkers final : public Module,
   const clients::Access& access_;
   publish::Sender& sender_;
   publish::Deliverer& deliverer_;
-  BacklogOwners& owners_;
-  const Workers& readiness_;
-  const JobCopies& copies_;
-  Alarm& alarm_;
+  groups::BacklogOwners& owners_;
+  const groups::Workers& readiness_;
+  const groups::JobCopies& copies_;
+  groups::Alarm& alarm_;
   std::map<std::string, Queue, std::less<>> queues_;  // by name
   std::multimap<uint64_t, Worker> workers_;           // by the session's token
   std::vector<Worker*> due_;
@@ -170,4 +171,4 @@ class OrderedWorkers final : public Module,
   TimeMs poll_at_ = kNever;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

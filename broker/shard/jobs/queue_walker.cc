@@ -1,6 +1,6 @@
 #include "broker/shard/jobs/queue_walker.h"
 
-namespace skein::shard::queues {
+namespace skein::shard::jobs {
 namespace {
 
 void SetStateOfWalk(QueueWalk::State state, QueueWalk* walk) {
@@ -60,4 +60,4 @@ QueueWalk::State QueueWalker::OnPage(const CursorPage& page, QueueWalk* walk) {
   return step == Step::kFinish || page.end ? State::kFinished : Read(walk);
 }
 
-}  // namespace skein::shard::queues
+}  // namespace skein::shard::jobs

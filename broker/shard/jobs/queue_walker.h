@@ -11,7 +11,7 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/deliverer.h"
 
-namespace skein::shard::queues {
+namespace skein::shard::jobs {
 
 // The lowest sequence of a durable session's queue, in memory or not.
 inline uint64_t FirstQueued(const session::Session& session) {
@@ -73,4 +73,4 @@ class QueueWalker : private Uses<ClusterMap, Journal, SessionTable, Quota> {
   PageReads<QueueWalk*> pages_;
 };
 
-}  // namespace skein::shard::queues
+}  // namespace skein::shard::jobs

@@ -6,7 +6,7 @@
 #include "broker/base/check.h"
 #include "broker/shard/groups/queue_names.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 size_t TransitQueue::Count(std::string_view group) const {
   const auto is_of = [group](const TransitJob& job) { return job.group.text() == group; };
@@ -53,8 +53,8 @@ bool TransitQueue::MustShrink() const {
 
 bool TransitQueue::CutsFirstJob(const CommonOptions& options) {
   if (items.empty()) return false;
-  cut.declared = FindByGroup(options, items.front().group.text()) != nullptr;
-  cut.refuses = IsRefusingQueue(options, items.front().group.text());
+  cut.declared = groups::FindByGroup(options, items.front().group.text()) != nullptr;
+  cut.refuses = groups::IsRefusingQueue(options, items.front().group.text());
   return MustShrink();
 }
 
@@ -131,4 +131,4 @@ void TransitQueue::CheckState(bool on_agenda, bool awaits_room) const {
   SKEIN_CHECK(!in_place || (read_all && !charge));
 }
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

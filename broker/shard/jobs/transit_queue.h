@@ -14,7 +14,7 @@
 #include "broker/session/queue_charge.h"
 #include "broker/shard/jobs/group_offers.h"
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 
 // Why jobs leave a session that lives on.
 struct Errand {
@@ -119,4 +119,4 @@ struct TransitQueue {
   void CheckState(bool on_agenda, bool awaits_room) const;
 };
 
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -219,7 +219,7 @@ void Core::OnStore() {
 
 void Core::OnDurable() {
   const session::Lsn own = copies_.OnStore();
-  lender_.OnOwnDurable(own);
+  jobs_.lender().OnOwnDurable(own);
   const session::Lsn durable = std::min(own, state_.journal.loan_writes().confirmed());
   state_.journal.set_durable(durable);
   const session::Lsn last = state_.journal.last();

@@ -50,12 +50,14 @@ class Core : private Parts {
   bool delivering() const { return fanout_.jobs_done() < fanout_.jobs_begun(); }
 
   clients::Clients& clients() { return clients_; }
-  groups::EndedSessions& ended_sessions() { return ended_; }
-  groups::DeadLetterReplays& dead_letter_replays() { return replays_; }
-  groups::JobPurges& job_purges() { return purges_; }
+  jobs::EndedSessions& ended_sessions() { return jobs_.ended(); }
+  jobs::DeadLetterReplays& dead_letter_replays() { return jobs_.replays(); }
+  jobs::JobPurges& job_purges() { return jobs_.purges(); }
   streams::Streams& streams() { return streams_; }
-  const groups::OrderedQueues& ordered_queues() const { return ordered_queues_; }
-  inspect::JobKeepers job_keepers() const { return {owners_, ordered_queues_, ordered_workers_}; }
+  const jobs::OrderedQueues& ordered_queues() const { return jobs_.ordered_queues(); }
+  inspect::JobKeepers job_keepers() const {
+    return {owners_, jobs_.ordered_queues(), jobs_.ordered_workers()};
+  }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }
   const partition::Copies& copies() const { return copies_; }

@@ -32,12 +32,7 @@
 #include "broker/shard/inspect/operator_desk.h"
 #include "broker/shard/inspect/pending_scans.h"
 #include "broker/shard/inspect/withdrawals.h"
-#include "broker/shard/jobs/ack_deadlines.h"
-#include "broker/shard/jobs/backlog_receiver.h"
-#include "broker/shard/jobs/ended_sessions.h"
-#include "broker/shard/jobs/group_backlogs.h"
-#include "broker/shard/jobs/group_turns.h"
-#include "broker/shard/jobs/lender.h"
+#include "broker/shard/jobs/jobs.h"
 #include "broker/shard/kernel/state.h"
 #include "broker/shard/node/own_mail.h"
 #include "broker/shard/node/startup.h"
@@ -90,13 +85,13 @@ class Parts {
         state_.journal, timers_, dismissals_, surplus_, corrections_, fanout_, replay_, feed_,
         anti_entropy_, holds_,
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, known_values_, hints_, job_copies_, ended_, lender_, borrower_,
-        declared_,
+        copies_, handover_, window_, known_values_, hints_, job_copies_, jobs_.ended(),
+        jobs_.lender(), borrower_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, held_wills_, pending_receipts_, presence_, manager_,
-        ordered_queues_, ordered_workers_, group_backlogs_, puller_, groups_,
+        jobs_.ordered_queues(), jobs_.ordered_workers(), jobs_.backlogs(), jobs_.puller(), jobs_,
         // Messages go on to other shards and nodes.
-        search_, forwarder_, quorum_, offers_, receiver_,
+        search_, forwarder_, quorum_, jobs_.offers(), jobs_.receiver(),
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
@@ -109,8 +104,8 @@ class Parts {
   // Calls visit() with the parts that read stored queues (broker/shard/kernel/page_reads.h).
   template <class Visit>
   void WithReaders(Visit visit) {
-    visit(stored_, window_, trimmer_, hints_, ended_, taker_, ordered_queues_, ordered_workers_,
-          replays_, purges_, withdrawals_, pending_scans_, dead_letter_sweeps_, streams_, desk_);
+    visit(stored_, window_, trimmer_, hints_, jobs_, withdrawals_, pending_scans_,
+          dead_letter_sweeps_, streams_, desk_);
   }
 
   // Gives the mail to each module that has an OnMail() for its kind.
@@ -137,19 +132,19 @@ class Parts {
                                [this](const auto& session, uint64_t sequence) {
                                  owners_.OnOutdated(session, sequence);
                                  if (session.of_queue())
-                                   ordered_queues_.OnRemoved(session, sequence);
+                                   jobs_.ordered_queues().OnRemoved(session, sequence);
                                }};
   publish::DedupWindow window_{uses_};
   queues::QueueTrimmer trimmer_{uses_, &stored_, &portions_};
   queues::TenantCaps tenant_caps_{uses_, &portions_, &trimmer_};
   publish::HoldQueue hold_{uses_};
   publish::AckTracker tracker_{uses_, &hold_};
-  groups::Borrower borrower_{uses_, [this](session::PartitionId id) {
-                               if (job_copies_.DelaysHandover(id) || ended_.DelaysHandover(id))
-                                 return false;
-                               ended_.LeaveToLender(id);
-                               return true;
-                             }};
+  groups::Borrower borrower_{
+      uses_, [this](session::PartitionId id) {
+        if (job_copies_.DelaysHandover(id) || jobs_.ended().DelaysHandover(id)) return false;
+        jobs_.ended().LeaveToLender(id);
+        return true;
+      }};
   groups::JobCopies job_copies_{
       uses_, &borrower_, [this](const session::Session& member, bool gently) {
         Connection& connection = state_.connections[member.connection];
@@ -173,35 +168,19 @@ class Parts {
                                 &holds_,
                                 &outdated_,
                                 [this](const auto& session, const auto& delivery) {
-                                  return ended_.Return(session, delivery);
+                                  return jobs_.ended().Return(session, delivery);
                                 },
-                                [this](session::Session* worker) {
-                                  puller_.OnRoom(worker);
-                                  ordered_workers_.OnRoom(*worker);
-                                }};
+                                [this](session::Session* worker) { jobs_.OnRoom(worker); }};
   receipts::Withdrawals withdrawals_{uses_, &stored_, &deliverer_};
   inspect::PendingScans pending_scans_{uses_, &withdrawals_, &receipts_, &deliverer_};
   inspect::DeadLetterSweeps dead_letter_sweeps_{uses_, &stored_, &deliverer_};
-  groups::Alarm groups_alarm_;  // of GroupTurns
+  groups::Alarm groups_alarm_;  // of Jobs
   groups::Workers workers_{uses_};
   groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
   groups::SharePicker picker_{
       state_.env.shares, &state_.cluster, state_.env.ports.random,
       [this](const auto& route, TimeMs at) { return workers_.IsDeserted(route, at); },
       state_.env.options.queues};
-  groups::JobPuller puller_{uses_, &workers_, &owners_, &job_copies_, &groups_alarm_};
-  groups::BacklogReceiver receiver_{uses_,
-                                    &access_,
-                                    &deliverer_,
-                                    &tracker_,
-                                    &picker_,
-                                    &owners_,
-                                    &workers_,
-                                    &job_copies_,
-                                    &puller_,
-                                    [this](const session::Session& queue) -> session::Session& {
-                                      return declared_.DeadLettersOf(queue);
-                                    }};
   groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
   groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
   publish::Fanout fanout_{uses_,     &deliverer_, &tracker_,  &chooser_,     &owners_,
@@ -219,10 +198,6 @@ class Parts {
                                   &receipts_, &feed_,   &paused_,    &quorum_};
   publish::PublishIntake intake_{uses_, &dispatcher_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
-  groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
-  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_, &ends_,       &receipts_,
-                               &owners_, &offers_,     &report_, &job_copies_, &groups_alarm_};
-  groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
   clients::WillDoubts will_doubts_{uses_};
@@ -233,22 +208,34 @@ class Parts {
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Presence presence_{uses_, &wills_, &claims_, &entries_};
   routes::RouteReplica routes_{uses_, &owners_};
-  groups::JobTaker taker_{uses_, &owners_, &ended_, &deliverer_};
-  groups::OrderedMoves ordered_{uses_, &owners_, &taker_, &ended_, &deliverer_, &paused_, &routes_};
-  groups::OrderedQueues ordered_queues_{uses_,      &owners_, &deliverer_, &stored_,
-                                        &receipts_, &offers_, &ended_,     &groups_alarm_};
-  groups::OrderedWorkers ordered_workers_{uses_,    &access_,  &sender_,     &deliverer_,
-                                          &owners_, &workers_, &job_copies_, &groups_alarm_};
-  groups::GroupBacklogs group_backlogs_{uses_,     &workers_,        &owners_, &taker_,
-                                        &ordered_, &ordered_queues_, &ended_,  &deadlines_,
-                                        &routes_,  &groups_alarm_};
-  groups::JobFailures failures_{uses_, &ended_, &ends_, &ordered_workers_};
-  groups::DeadLetterReplays replays_{uses_, &stored_, &deliverer_, &owners_, &groups_alarm_};
-  groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
+  jobs::Jobs jobs_{
+      uses_,
+      &state_.env.now,
+      {&access_,
+       &sender_,
+       &tracker_,
+       &window_,
+       &deliverer_,
+       &search_,
+       &dispatcher_,
+       &receipts_,
+       &pending_receipts_,
+       &report_,
+       &ends_,
+       &stored_,
+       &routes_,
+       &groups_alarm_,
+       &workers_,
+       &owners_,
+       &picker_,
+       &job_copies_,
+       &paused_,
+       [this](const auto& queue) -> session::Session& { return declared_.DeadLettersOf(queue); },
+       [this](Connection& worker, EndCause cause) { lifecycle_.Close(worker, cause); }}};
   queues::FullPortions full_portions_{uses_, &portions_, &routes_, &report_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_portions_};
   streams::Streams streams_{uses_, &access_, &stored_, &deliverer_, &fanout_, &tracker_, &owners_};
-  clients::SessionManager manager_{uses_,      &stored_,       &ends_,   &ended_,
+  clients::SessionManager manager_{uses_,      &stored_,       &ends_,   &jobs_.ended(),
                                    &owners_,   &routes_,       &wills_,  &presence_,
                                    &outdated_, &known_values_, &streams_};
   groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
@@ -256,37 +243,41 @@ class Parts {
                                      deliverer_.Pump(worker);
                                    }};
   clients::Lifecycle lifecycle_{
-      uses_,      &access_,
-      &sender_,   &dispatcher_,
-      &promises_, &manager_,
-      &wills_,    &held_wills_,
-      &routes_,   &claims_,
-      &presence_, &edge_permits_,
-      &failures_, std::bind_front(&clients::SubscribeHandler::AutoSubscribe, &subscribe_handler_)};
-  groups::AckDeadlines deadlines_{uses_, &deliverer_, [this](Connection& worker, EndCause cause) {
-                                    lifecycle_.Close(worker, cause);
-                                  }};
+      uses_,
+      &access_,
+      &sender_,
+      &dispatcher_,
+      &promises_,
+      &manager_,
+      &wills_,
+      &held_wills_,
+      &routes_,
+      &claims_,
+      &presence_,
+      &edge_permits_,
+      &jobs_.failures(),
+      std::bind_front(&clients::SubscribeHandler::AutoSubscribe, &subscribe_handler_)};
   clients::Dismissals dismissals_{uses_, &lifecycle_, &deliverer_};
   clients::ClientRegistry registry_{uses_,        &lifecycle_, &wills_,
                                     &held_wills_, &presence_,  &edge_permits_};
   clients::Backlogs backlogs_{uses_, &lifecycle_};
   partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
   queues::UserScale scale_{uses_, [this](Tally* memory) {
-                             ended_.WeighUnstored(memory);
+                             jobs_.ended().WeighUnstored(memory);
                              clients_.relays().Weigh(memory);
                              streams_.readers().Weigh(memory);
                            }};
   queues::QuotaEnforcer enforcer_{
-      uses_,    &state_.quota.budgets, &trimmer_, &ended_,
+      uses_,    &state_.quota.budgets, &trimmer_, &jobs_.ended(),
       &report_, &lifecycle_,           &scale_,   [this] { return !loader_.idle(); }};
   queues::QuotaEnforcer connector_enforcer_{
-      uses_,   &state_.quota.connector_budgets,   &trimmer_, &ended_, &report_, &lifecycle_,
+      uses_,   &state_.quota.connector_budgets,   &trimmer_, &jobs_.ended(), &report_, &lifecycle_,
       &scale_, [this] { return !loader_.idle(); }};
-  TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &ended_};
+  TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &jobs_.ended()};
   retained::RetainedReplay replay_{uses_, &deliverer_, &outdated_};
   clients::SubscribeHandler subscribe_handler_{
-      uses_,          &access_,     &routes_,           &ended_,     &group_backlogs_,
-      &workers_,      &job_copies_, &promises_,         &lifecycle_, &replay_,
+      uses_,          &access_,     &routes_,           &jobs_.ended(), &jobs_.backlogs(),
+      &workers_,      &job_copies_, &promises_,         &lifecycle_,    &replay_,
       &known_values_, &unfinished_, &streams_.readers()};
   clients::TopicQuestions questions_{uses_,        &access_,    &lifecycle_,
                                      &held_wills_, &deliverer_, &subscribe_handler_};
@@ -296,10 +287,16 @@ class Parts {
   publish::PublishHandler publish_handler_{uses_,        &access_,  &intake_,
                                            &dispatcher_, &tracker_, &promises_,
                                            &lifecycle_,  &rates_,   &edge_permits_};
-  clients::PacketHandler packet_handler_{
-      uses_,       &sender_,          &deliverer_,         &promises_,
-      &lifecycle_, &publish_handler_, &subscribe_handler_, &ends_,
-      &failures_,  &ordered_workers_};
+  clients::PacketHandler packet_handler_{uses_,
+                                         &sender_,
+                                         &deliverer_,
+                                         &promises_,
+                                         &lifecycle_,
+                                         &publish_handler_,
+                                         &subscribe_handler_,
+                                         &ends_,
+                                         &jobs_.failures(),
+                                         &jobs_.ordered_workers()};
   clients::PacketReader reader_{uses_,
                                 &fanout_,
                                 &lifecycle_,
@@ -316,8 +313,8 @@ class Parts {
   partition::Handover handover_{uses_,        &fanout_,     &lifecycle_,   &manager_,
                                 &routes_,     &registry_,   &copies_,      &loader_,
                                 &resumption_, &dismissals_, &corrections_, &modules_};
-  inspect::OperatorDesk desk_{uses_,     &dispatcher_, &tracker_,       &lifecycle_,
-                              &manager_, &declared_,   &ordered_queues_};
+  inspect::OperatorDesk desk_{uses_,      &dispatcher_,           &tracker_, &lifecycle_, &manager_,
+                              &declared_, &jobs_.ordered_queues()};
   routes::Enlistment enlistment_{uses_};
   routes::TableSender tables_{uses_};
   routes::StaleRoutes stale_{uses_};
@@ -333,9 +330,6 @@ class Parts {
   clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};
   clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
   clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &claims_, &report_};
-  groups::GroupTurns groups_{&state_.env.now,  &groups_alarm_,    &group_backlogs_, &puller_,
-                             &ordered_queues_, &ordered_workers_, &replays_,        &purges_,
-                             &ended_,          &dispatcher_};
   OwnMail own_mail_{&state_.mail.own,
                     [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
   Startup startup_{uses_, &enlistment_};

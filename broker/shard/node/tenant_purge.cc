@@ -136,7 +136,7 @@ inspect::Question::Left TenantPurge::RemoveRetained(Core* core) {
 // Jobs of ended sessions and messages in the outbox could still reach a new tenant of this name.
 void TenantPurge::BeginSync(Core* core) {
   const UserKey holder = KeyOfUser(tenants::IdPrefixOf(tenant_));
-  for (const groups::EndedSessions::Charged& queue : core->ended_sessions().charged()) {
+  for (const jobs::EndedSessions::Charged& queue : core->ended_sessions().charged()) {
     if (queue.user == holder) ++result_.found;
   }
   if (!core->hints().empty()) ++result_.found;

@@ -230,7 +230,7 @@ void QuotaEnforcer::Add(const Queue& queue) {
 
 void QuotaEnforcer::Report() {
   if (of_clients()) {
-    for (const groups::EndedSessions::Charged& each : ended_.charged())
+    for (const jobs::EndedSessions::Charged& each : ended_.charged())
       Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
     scale_.WeighWithoutSessions(&holdings_);
   }

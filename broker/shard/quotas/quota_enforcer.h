@@ -37,9 +37,9 @@ class QuotaEnforcer final : public Module,
   // After this delay a round without effect is repeated, and caps are lifted if there is room.
   static constexpr TimeMs kReviseMs = 5'000;
 
-  QuotaEnforcer(Uses uses, QueueBudgets* budgets, QueueTrimmer* trimmer,
-                groups::EndedSessions* ended, DropReport* report, clients::Lifecycle* lifecycle,
-                UserScale* scale, std::function<bool()> is_loading)
+  QuotaEnforcer(Uses uses, QueueBudgets* budgets, QueueTrimmer* trimmer, jobs::EndedSessions* ended,
+                DropReport* report, clients::Lifecycle* lifecycle, UserScale* scale,
+                std::function<bool()> is_loading)
       : Uses(uses),
         budgets_(*budgets),
         trimmer_(*trimmer),
@@ -123,7 +123,7 @@ class QuotaEnforcer final : public Module,
 
   QueueBudgets& budgets_;
   QueueTrimmer& trimmer_;
-  groups::EndedSessions& ended_;
+  jobs::EndedSessions& ended_;
   DropReport& report_;
   clients::Lifecycle& lifecycle_;
   UserScale& scale_;

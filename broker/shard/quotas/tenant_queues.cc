@@ -97,7 +97,7 @@ uint64_t TenantQueues::LevelOf(tenants::Seat* seat, uint64_t excess,
 void TenantQueues::CutLargest(uint32_t number, std::vector<Queue>* queues) {
   tenants::Seat* const seat = &env_.tenants[number];
   const UserKey holder = KeyOfUser(tenants::IdPrefixOf(seat->tenant->name()));
-  for (const groups::EndedSessions::Charged& each : ended_.charged()) {
+  for (const jobs::EndedSessions::Charged& each : ended_.charged()) {
     if (each.user != holder) continue;
     const uint64_t kept = each.refuses || each.declared ? each.bytes : 0;
     queues->push_back({{}, each.id, each.bytes - kept, kept});

@@ -25,7 +25,7 @@ class TenantQueues final : public Module,
   static constexpr TimeMs kLookEveryMs = 20;
 
   TenantQueues(Uses uses, queues::Portions* portions, queues::TenantCaps* caps,
-               queues::QueueTrimmer* trimmer, groups::EndedSessions* ended)
+               queues::QueueTrimmer* trimmer, jobs::EndedSessions* ended)
       : Uses(uses), portions_(*portions), caps_(*caps), trimmer_(*trimmer), ended_(*ended) {}
 
   bool OnTurn() override { return (env_.tenants.used() || !env_.tenants.empty()) && RunSome(); }
@@ -53,7 +53,7 @@ class TenantQueues final : public Module,
   queues::Portions& portions_;
   queues::TenantCaps& caps_;
   queues::QueueTrimmer& trimmer_;
-  groups::EndedSessions& ended_;
+  jobs::EndedSessions& ended_;
   TimeMs look_at_ = 0;
   TimeMs next_at_ = kNever;
   size_t slot_ = 0;

@@ -1,6 +1,6 @@
 // What the shard of an ordered queue and the shards of its workers tell each other (docs/adr/0069).
 //
-// Purpose: the mail between groups::OrderedQueues and groups::OrderedWorkers. Thread: values.
+// Purpose: the mail between jobs::OrderedQueues and jobs::OrderedWorkers. Thread: values.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // What two shards of one node say about a borrowed partition (docs/adr/0055).
 //
-// Purpose: the mail between groups::Borrower and groups::Lender. It never leaves its node, so it is
+// Purpose: the mail between groups::Borrower and jobs::Lender. It never leaves its node, so it is
 // lost only with both shards. Thread: values.
 #pragma once
 

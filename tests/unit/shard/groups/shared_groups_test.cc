@@ -283,7 +283,7 @@ TEST(RedispatchTest, MoreThanFitOnePageAndMoreThanAreGivenAtATime) {
   Transcript t(options);
   t.Play(Members("keep expiry=100", "", 1));
   t.Play("b drops\na drops");
-  constexpr int kCount = EndedSessions::kPageMessages + 100;
+  constexpr int kCount = jobs::EndedSessions::kPageMessages + 100;
   for (int i = 1; i <= kCount; ++i) {
     const std::string id = std::to_string(i);
     t.Play("p> publish " + id + " t m" + id + " q1\np< puback " + id);

@@ -289,7 +289,7 @@ TEST_P(FailureTest, AnotherWorkerIsHeldBackAtOnceWhenTheHeldOneLeaves) {
     crew.Leave("dies");
     crew.Run(200);  // the worker that is held back still has jobs
     crew.Unsubscribe(leaver);
-    crew.Run(GroupBacklogs::kHoldBackMs / 2);
+    crew.Run(jobs::GroupBacklogs::kHoldBackMs / 2);
     EXPECT_EQ(crew.deliveries[1].size(), 2U);
     EXPECT_GT(WaitingIn(&crew), 1'000U) << "the workers have run dry";
   }
@@ -319,7 +319,7 @@ TEST_P(FailureTest, AWorkerThatNeverRunsDryIsNotHeldBackForEver) {
   crew.Unsubscribe("b");
   crew.Unsubscribe("c");
   crew.Publish(100);
-  crew.Run(GroupBacklogs::kHoldBackMs + 1'000);
+  crew.Run(jobs::GroupBacklogs::kHoldBackMs + 1'000);
   EXPECT_EQ(crew.Sorted(), Numbers(8, 107));
 }
 

@@ -238,7 +238,7 @@ TEST(ClusterPullTest, AShardThatHasNoMemberForAnOfferWaitsBeforeItAsksAgain) {
   crew.node().on_mail = [&](ShardId, ShardId, Mail* mail) {
     if (auto* const offer = std::get_if<GroupOffer>(mail)) {
       for (GroupOffer::Entry& entry : offer->entries)
-        entry.message = BuryWithSession(*entry.message);
+        entry.message = jobs::BuryWithSession(*entry.message);
     }
     return !std::holds_alternative<JobRequest>(*mail) || ++requests < 1'000;
   };

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace skein::shard::groups {
+namespace skein::shard::jobs {
 namespace {
 
 class LanesTest : public ::testing::Test {
@@ -176,4 +176,4 @@ TEST_F(LanesTest, AHeldLaneWaitsAndNamesItsWorker) {
 }
 
 }  // namespace
-}  // namespace skein::shard::groups
+}  // namespace skein::shard::jobs

@@ -41,7 +41,7 @@ uint64_t UnsentIn(Crew* crew) {
   return crew->node().session("$queue/g")->unsent_messages();
 }
 
-std::vector<HoldUp> HoldUpsOf(Crew* crew) {
+std::vector<jobs::HoldUp> HoldUpsOf(Crew* crew) {
   return OwnerOfQueue(crew).ordered_queues().LanesOf("g")->HoldUps();
 }
 
@@ -118,7 +118,7 @@ TEST_P(OrderedQueueTest, AKeyStaysWithAWorkerThatHasNotFinishedItsJob) {
     crew.Run(3'000);
     EXPECT_TRUE(crew.done().empty());
     ASSERT_EQ(HoldUpsOf(&crew).size(), 1U);
-    EXPECT_EQ(HoldUpsOf(&crew)[0].cause, HoldUp::Cause::kUnfinished);
+    EXPECT_EQ(HoldUpsOf(&crew)[0].cause, jobs::HoldUp::Cause::kUnfinished);
     EXPECT_EQ(HoldUpsOf(&crew)[0].worker, crew["a"].id);
     crew.Leave("a");
     crew.Finish(40);
@@ -140,7 +140,7 @@ TEST_P(OrderedQueueTest, ARetriedJobRunsBeforeItsKeysLaterJobsAndOnlyItCountsAFa
   EXPECT_EQ(crew.deliveries[5], std::vector{1});
   EXPECT_EQ(crew.deliveries[6], (std::vector{1, 1}));
   ASSERT_EQ(HoldUpsOf(&crew).size(), 1U);
-  EXPECT_EQ(HoldUpsOf(&crew)[0].cause, HoldUp::Cause::kRetry);
+  EXPECT_EQ(HoldUpsOf(&crew)[0].cause, jobs::HoldUp::Cause::kRetry);
   EXPECT_EQ(HoldUpsOf(&crew)[0].job->payload(), "1");
 }
 
@@ -213,7 +213,7 @@ TEST_P(OrderedQueueTest, AJobThatIsTooLargeForOneWorkerGoesToAnotherInOrder) {
   crew.Run(1'000);
   EXPECT_EQ(crew.Sorted(), Numbers(1, 4));
   ASSERT_EQ(HoldUpsOf(&crew).size(), 1U);
-  EXPECT_EQ(HoldUpsOf(&crew)[0].cause, HoldUp::Cause::kNoWorker);
+  EXPECT_EQ(HoldUpsOf(&crew)[0].cause, jobs::HoldUp::Cause::kNoWorker);
   crew.Join("large");
   crew.Finish(12);
   EXPECT_TRUE(KeysInOrder(crew.done()));

@@ -100,7 +100,7 @@ TEST_P(QueueOrderTest, AHungWorkerDelaysAChangeOnlyForAWhile) {
   crew.Run(200);
   ChangeOrder(&crew, QueueOrder::kNone);
   crew.Join("b");
-  crew.Run(OrderedQueues::kMostWaitMs + 1'000);
+  crew.Run(jobs::OrderedQueues::kMostWaitMs + 1'000);
   EXPECT_EQ(crew.Sorted(), Numbers(1, 40));
   crew.Leave("hung");  // with jobs that nobody has on loan any more
   crew.Run(2'000);

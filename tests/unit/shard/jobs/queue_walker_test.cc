@@ -7,7 +7,7 @@
 
 #include "tests/unit/shard/queue_scene.h"
 
-namespace skein::shard::queues {
+namespace skein::shard::jobs {
 namespace {
 
 // The walker is reached through the parts that use it.
@@ -83,4 +83,4 @@ TEST_F(QueueWalkTest, TheEndOfItsSessionInterruptsAWalk) {
 }
 
 }  // namespace
-}  // namespace skein::shard::queues
+}  // namespace skein::shard::jobs

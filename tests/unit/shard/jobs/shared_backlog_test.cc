@@ -247,7 +247,7 @@ TEST_P(BacklogTest, OrderHoldsWhenTheMemberLeavesHalfWayWhoeverComesNext) {
     SCOPED_TRACE(next);
     Crew crew(Options(ShareStrategy::kHashTopic));
     crew.AllAway({"a"});
-    crew.padding = EndedSessions::kPageBytes / 10;
+    crew.padding = jobs::EndedSessions::kPageBytes / 10;
     crew.Publish(40);
     crew.padding = 0;
     crew["b"].appetite = 5;
@@ -277,7 +277,7 @@ TEST_P(BacklogTest, OrderHoldsWhileOneMemberAfterTheOtherComesAndGoes) {
     Crew crew(Options(kOrdered[seed % kOrdered.size()]));
     const std::vector<std::string> names = {"a", "b", "c", "d"};
     crew.AllAway(names);
-    crew.padding = EndedSessions::kPageBytes / 8;
+    crew.padding = jobs::EndedSessions::kPageBytes / 8;
     crew.Publish(40);
     crew.padding = 0;
     crew.node().disk_runs = false;

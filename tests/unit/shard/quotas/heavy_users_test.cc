@@ -156,7 +156,7 @@ TEST_F(HeavyUserTest, TheBacklogsOfEndedMembersCountAndGiveWay) {
   for (int i = 0; i < 6; ++i)
     LeaveBacklogToGroup("g" + std::to_string(i), 200);
   uint64_t left = 0;
-  for (const groups::EndedSessions::Charged& queue : node().core().ended_sessions().charged())
+  for (const jobs::EndedSessions::Charged& queue : node().core().ended_sessions().charged())
     left += queue.bytes;
   EXPECT_GT(left, kSharedQuota / 2);
   EXPECT_LE(scene().Used(), kSharedQuota);
@@ -172,7 +172,7 @@ TEST_F(HeavyUserTest, TheBacklogOfAnEndedMemberCountsUntilItIsTaken) {
   EXPECT_EQ(scene().Drain("g-slow", 10).size(), 10U);
   EXPECT_GT(scene().Used(), before + 100'000);
   for (int rounds = 0; rounds < 200 && scene().Used() > before; ++rounds) {
-    node().Advance(groups::EndedSessions::kMostRestMs);
+    node().Advance(jobs::EndedSessions::kMostRestMs);
     scene().Drain("g-slow");
   }
   EXPECT_EQ(scene().Used(), before);
