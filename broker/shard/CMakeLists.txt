@@ -8,7 +8,8 @@ skein_library(shard_core UNIT core
     kernel/incident_log.cc kernel/journal.cc kernel/mount.cc kernel/permissions.cc kernel/queue_budgets.cc kernel/queue_reader.cc
     kernel/quota.cc kernel/seats.cc kernel/session_table.cc kernel/will_rules.cc
     acks/ack_tracker.cc acks/dedup_window.cc
-    retained/known_values.cc retained/outdated_topics.cc retained/retained_feed.cc retained/unfinished_publishes.cc
+    retained/known_values.cc retained/outdated_topics.cc retained/retained.cc retained/retained_corrections.cc retained/retained_feed.cc
+    retained/retained_quorum.cc retained/retained_replay.cc retained/retained_writer.cc retained/unfinished_publishes.cc
     queues/connector_holds.cc queues/delivery_ends.cc queues/portions.cc queues/qos0_upgrade.cc queues/queue_trimmer.cc
     queues/stored_queues.cc queues/tenant_caps.cc
     groups/backlog_owners.cc groups/job_copies.cc groups/job_window.cc groups/member_chooser.cc groups/paused_groups.cc
@@ -16,8 +17,8 @@ skein_library(shard_core UNIT core
     route_sync/route_counts.cc route_sync/route_order.cc route_sync/route_replica.cc route_sync/stale_routes.cc route_sync/table_sender.cc
     route_sync/unwanted_routes.cc
     publish/deliverer.cc publish/dispatcher.cc publish/fanout.cc publish/forwarder.cc publish/hint_queue.cc publish/hint_target.cc
-    publish/job_search.cc publish/planner.cc publish/promises.cc publish/publish_intake.cc publish/retained_quorum.cc
-    publish/retained_replay.cc publish/sender.cc
+    publish/job_search.cc publish/planner.cc publish/promises.cc publish/publish_intake.cc publish/retained_outlet.cc
+    publish/sender.cc
     jobs/backlog_receiver.cc jobs/ended_sessions.cc jobs/group_backlogs.cc jobs/group_offers.cc
     jobs/inherited_jobs.cc jobs/lanes.cc jobs/ordered_queues.cc
     jobs/ordered_workers.cc
@@ -42,7 +43,6 @@ skein_library(shard_core UNIT core
     queues/drop_report.cc
     groups/borrower.cc groups/job_reader.cc groups/queue_advice.cc groups/queue_followers.cc
     route_sync/enlistment.cc route_sync/route_check.cc
-    publish/retained_corrections.cc
     jobs/ack_deadlines.cc jobs/dead_letter_replays.cc jobs/job_failures.cc jobs/job_puller.cc jobs/job_purges.cc jobs/job_taker.cc
     jobs/lender.cc jobs/ordered_moves.cc jobs/queue_walker.cc jobs/transit_queue.cc
     streams/choice.cc streams/feeder.cc streams/keeper.cc streams/readers.cc streams/server.cc streams/stream.cc streams/streams.cc

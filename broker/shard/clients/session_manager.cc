@@ -53,8 +53,7 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
     wills_.logins().OnWillEnd(*std::exchange(session.will, nullptr));
   if (!session.durable()) return End(session, SessionEndCause::kWithConnection);
   retained::NoteUnloaded(session);
-  NoteIfCutOff(session);
-  if (want_will) outdated_.OnConnectionLost(session);
+  retained_.OnDisconnected(session, /*orderly=*/!want_will);
   stored_.Unload(&session);
   quota_.Review(session);
   session.expires_at = ExpiryOf(session, env_.now);
@@ -71,10 +70,6 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
   if (session.will_due <= env_.now) wills_.Publish(&session);
   StartTimer(session);
   routes_.OnPresence(session);
-}
-
-void SessionManager::NoteIfCutOff(const Session& session) {
-  if (session.last_seen.EndedBy(session::kNodeLost, env_.now)) outdated_.OnNodeLost(session);
 }
 
 TimeMs SessionManager::ExpiryOf(const Session& session, TimeMs offline_since) const {
@@ -160,7 +155,7 @@ void SessionManager::AddSubscription(Session& session, std::string_view filter,
   session.shares |= filter.starts_with("$share/");
   env_.stats.subscriptions.Add(1);
   routes_.OnSubscribed(session, id);
-  known_.OnSubscribed(session);
+  retained_.OnSubscriptionRestored(session);
 }
 
 void SessionManager::ReplaceSubscriptions(Session& session, std::string_view filter,
@@ -283,7 +278,8 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     session.expires_at = ExpiryOf(session, image.disconnected_at);
   WarnIfUndeclared(session);
   const bool was_connected = image.disconnected_at == kNever;
-  if (was_connected) NoteIfCutOff(session);  // its client may be back before BeginRestored()
+  // Its client may be back before BeginRestored().
+  if (was_connected) retained_.OnDisconnected(session, /*orderly=*/false);
   if (was_connected || session.NextDeadline() != kNever || StillCollects(session))
     restored_.push_back({{session.slot(), session.token()}, was_connected});
   return session;

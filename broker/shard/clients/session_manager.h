@@ -13,8 +13,7 @@
 #include "broker/shard/jobs/ended_sessions.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/queues/stored_queues.h"
-#include "broker/shard/retained/known_values.h"
-#include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/retained.h"
 #include "broker/shard/route_sync/route_replica.h"
 #include "broker/shard/streams/streams.h"
 
@@ -30,8 +29,7 @@ class SessionManager final : public Module,
   SessionManager(Uses uses, queues::StoredQueues* stored, queues::DeliveryEnds* ends,
                  groups::EndedSessions* ended, groups::BacklogOwners* owners,
                  routes::RouteReplica* routes, Wills* wills, Presence* presence,
-                 retained::OutdatedTopics* outdated, retained::KnownValues* known,
-                 streams::Streams* streams)
+                 retained::Retained* retained, streams::Streams* streams)
       : Uses(uses),
         stored_(*stored),
         ends_(*ends),
@@ -40,12 +38,11 @@ class SessionManager final : public Module,
         routes_(*routes),
         wills_(*wills),
         presence_(*presence),
-        outdated_(*outdated),
-        known_(*known),
+        retained_(*retained),
         streams_(*streams) {}
 
   // The session has a new connection, whose CONNACK may have to wait.
-  void OnAttached(const session::Session& session) { outdated_.OnReturning(session); }
+  void OnAttached(const session::Session& session) { retained_.OnAttached(session); }
   // The connection is over. A transient session ends with it.
   // Its will is due no sooner than `will_waits_until`.
   void GoOffline(session::Session& session, bool want_will, TimeMs will_waits_until = 0);
@@ -84,7 +81,6 @@ class SessionManager final : public Module,
   bool SetQueueRules(const QueueRules& rules);
 
  private:
-  void NoteIfCutOff(const session::Session& session);
   void FindRule(session::Session* session) const;
   void AddSubscription(session::Session& session, std::string_view filter,
                        const routing::SubscriptionOptions& options);
@@ -109,8 +105,7 @@ class SessionManager final : public Module,
   routes::RouteReplica& routes_;
   Wills& wills_;
   Presence& presence_;
-  retained::OutdatedTopics& outdated_;
-  retained::KnownValues& known_;
+  retained::Retained& retained_;
   streams::Streams& streams_;
   struct Restored {
     SessionRef session;

@@ -102,7 +102,7 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   const uint64_t suback = promises_.Reply(connection, gate, bytes);
   if (reads) readers_.OnSuback(suback);
   for (const Granted& each : granted)
-    replay_.Start(session, each.filter, each.replay, suback);
+    retained_.replay().Start(session, each.filter, each.replay, suback);
 }
 
 void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::Grant& grant,
@@ -134,7 +134,8 @@ void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::G
       std::vector<Granted> granted;
       const ReasonCode reason = Subscribe(session, entry, /*identifier=*/0, connack, &granted);
       if (tracing_.on()) TraceSubscribe(session, entry, reason);
-      if (!granted.empty()) replay_.Start(session, filter, granted[0].replay, /*suback=*/0);
+      if (!granted.empty())
+        retained_.replay().Start(session, filter, granted[0].replay, /*suback=*/0);
     }
   }
 }
@@ -170,7 +171,7 @@ ReasonCode SubscribeHandler::ReadRetained(Session& caller, std::string_view topi
     env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
     return ReasonCode::kNotAuthorized;
   }
-  replay_.ReadFor(caller, topic);
+  retained_.replay().ReadFor(caller, topic);
   return ReasonCode::kSuccess;
 }
 
@@ -216,8 +217,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     if (entry.filter.starts_with("$share/") && !session.shares) BeginSharing(session, gate);
     env_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
-    known_.OnSubscribed(session);
-    unfinished_.OnSubscribed(session, handle);
+    retained_.OnSubscribed(session, handle);
   }
   if (changed && !subscriptions_.IsPlain(filter)) OnJoined(session, entry, existed);
   if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);
@@ -225,7 +225,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   // shards, or for the disk.
   gate->routes = cluster_.route_sequence() + 1;
   const retained::RetainedReplay::Plan replay =
-      replay_.PlanFor(session, entry.filter, options, existed, changed);
+      retained_.replay().PlanFor(session, entry.filter, options, existed, changed);
   if (replay == retained::RetainedReplay::Plan::kMarked) {
     journal_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
   } else if (changed || groups::HasFollowed(session, entry.filter)) {

@@ -18,9 +18,7 @@
 #include "broker/shard/jobs/group_backlogs.h"
 #include "broker/shard/kernel/access.h"
 #include "broker/shard/publish/promises.h"
-#include "broker/shard/publish/retained_replay.h"
-#include "broker/shard/retained/known_values.h"
-#include "broker/shard/retained/unfinished_publishes.h"
+#include "broker/shard/retained/retained.h"
 #include "broker/shard/route_sync/route_replica.h"
 #include "broker/shard/streams/readers.h"
 #include "broker/shard/streams/wish.h"
@@ -39,9 +37,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   SubscribeHandler(Uses uses, Access* access, routes::RouteReplica* routes,
                    groups::EndedSessions* ended, groups::GroupBacklogs* backlogs,
                    groups::Workers* workers, const groups::JobCopies* copies,
-                   publish::Promises* promises, Lifecycle* lifecycle,
-                   retained::RetainedReplay* replay, retained::KnownValues* known,
-                   retained::UnfinishedPublishes* unfinished, streams::Readers* readers)
+                   publish::Promises* promises, Lifecycle* lifecycle, retained::Retained* retained,
+                   streams::Readers* readers)
       : Uses(uses),
         access_(*access),
         routes_(*routes),
@@ -51,9 +48,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
         copies_(*copies),
         promises_(*promises),
         lifecycle_(*lifecycle),
-        replay_(*replay),
-        known_(*known),
-        unfinished_(*unfinished),
+        retained_(*retained),
         readers_(*readers) {}
 
   void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
@@ -114,9 +109,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   const groups::JobCopies& copies_;
   publish::Promises& promises_;
   Lifecycle& lifecycle_;
-  retained::RetainedReplay& replay_;
-  retained::KnownValues& known_;
-  retained::UnfinishedPublishes& unfinished_;
+  retained::Retained& retained_;
   streams::Readers& readers_;
   std::map<std::string, TimeMs> next_alias_warning_;  // by queue; empty: all other groups
 };

@@ -207,14 +207,12 @@ bool Wills::FailsCheck(const Connection& connection, const mqtt::Connect& connec
 
 void Wills::RetainLate(const Due& due) {
   if (IsRefusedByCheck({due.message->ToInit(), due.message->origin()})) return;
-  const mqtt::MessagePtr message = MessageOf(due, due.since, nullptr);
-  feed_.Retain(message);
-  feed_.Announce(message);
+  retained_.StoreWill(MessageOf(due, due.since, nullptr));
 }
 
 void Wills::Withhold(const Due& due) {
   if (due.since != 0 && env_.ports.retained->WrittenAt(due.message->topic()) == due.since)
-    feed_.AnnounceAsMissed(MessageOf(due, due.since, nullptr));
+    retained_.OnWillWithheld(MessageOf(due, due.since, nullptr));
 }
 
 Gate Wills::Send(const Due& due) {

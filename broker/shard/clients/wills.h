@@ -55,13 +55,13 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   };
 
   Wills(Uses uses, Access* access, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
-        retained::RetainedFeed* feed, ClientEntries* entries, EdgePermits* permits,
+        retained::Retained* retained, ClientEntries* entries, EdgePermits* permits,
         WillLogins* logins)
       : Uses(uses),
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
-        feed_(*feed),
+        retained_(*retained),
         entries_(*entries),
         permits_(*permits),
         logins_(*logins),
@@ -177,7 +177,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   Access& access_;
   publish::Dispatcher& dispatcher_;
   publish::AckTracker& tracker_;
-  retained::RetainedFeed& feed_;
+  retained::Retained& retained_;
   ClientEntries& entries_;
   EdgePermits& permits_;
   WillLogins& logins_;

@@ -50,8 +50,7 @@ void Core::BeginStop() {
   stopping_ = true;
   state_.journal.BeginStop();
   forwarder_.BeginStop();
-  feed_.BeginStop();
-  corrections_.BeginStop();
+  retained_.BeginStop();
   drain_.DisconnectAll();
 }
 
@@ -88,15 +87,13 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
 // As when the node stops, but the shard goes on running.
 void Core::Retire(bool by_plan) {
   clients_.shedder().set_retired(true);
-  if (by_plan) quorum_.BeginLeave();
+  if (by_plan) retained_.BeginLeave();
   if (!startup_.admitted()) return;
   by_plan ? drain_.BeginPaced() : drain_.DisconnectAll();
 }
 
 void Core::Beat() {
-  feed_.Sweep();
-  corrections_.Beat();
-  unfinished_.Beat();
+  retained_.Beat();
   clients_.io().CloseDisplaced();
   cluster_events_.Beat();
 }
@@ -186,7 +183,7 @@ TimeMs Core::NextWake() {
 void Core::PublishOwn(const OwnMessage& own) {
   if (state_.env.ports.sys == nullptr) return;
   state_.env.ports.sys->Set(own.kept, state_.env.now);
-  if (own.everywhere && state_.cluster.clustered()) feed_.Announce(own.kept);
+  if (own.everywhere && state_.cluster.clustered()) retained_.Announce(own.kept);
   publish::Dispatcher::Options options;
   options.node_only = !own.everywhere;
   dispatcher_.Publish(own.message, nullptr, options);
@@ -227,7 +224,7 @@ void Core::OnDurable() {
     if (module.OnDurable(durable)) more_work_ = true;
   };
   WithModules([&](auto&... modules) { (tell(modules), ...); });
-  if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
+  if (retained_outlet_.ContinueReplays()) more_work_ = true;
   more_work_ |= reader_.CanResume() || state_.journal.last() != last;
 }
 

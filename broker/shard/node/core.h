@@ -41,7 +41,7 @@ class Core : private Parts {
   void BeginStop();
   bool stopped() const {
     return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() && borrower_.idle() &&
-           corrections_.idle();
+           retained_.idle();
   }
   bool needs_other_shards() const {
     return !borrower_.idle() || (tracker_.size() > 0 && !state_.cluster.queuing_qos0().empty());

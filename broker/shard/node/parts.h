@@ -9,6 +9,7 @@
 
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/acks/dedup_window.h"
+#include "broker/shard/acks/doubtful_acks.h"
 #include "broker/shard/acks/hold_queue.h"
 #include "broker/shard/catalog/catalog_keeper.h"
 #include "broker/shard/clients/backlogs.h"
@@ -51,8 +52,7 @@
 #include "broker/shard/publish/forwarder.h"
 #include "broker/shard/publish/hint_queue.h"
 #include "broker/shard/publish/promises.h"
-#include "broker/shard/publish/retained_corrections.h"
-#include "broker/shard/publish/retained_replay.h"
+#include "broker/shard/publish/retained_outlet.h"
 #include "broker/shard/publish/sender.h"
 #include "broker/shard/queues/connector_holds.h"
 #include "broker/shard/queues/drop_report.h"
@@ -62,9 +62,7 @@
 #include "broker/shard/quotas/quota_enforcer.h"
 #include "broker/shard/quotas/tenant_queues.h"
 #include "broker/shard/receipts/receipts.h"
-#include "broker/shard/retained/anti_entropy.h"
-#include "broker/shard/retained/retained_feed.h"
-#include "broker/shard/retained/unfinished_publishes.h"
+#include "broker/shard/retained/retained.h"
 #include "broker/shard/route_sync/enlistment.h"
 #include "broker/shard/route_sync/route_check.h"
 #include "broker/shard/route_sync/route_replica.h"
@@ -87,16 +85,14 @@ class Parts {
         // are looked for when a table's last routes have been applied.
         check_, enlistment_, tables_, routes_, stale_, cluster_events_,
         // Work that is already under way.
-        state_.journal, timers_, dismissals_, surplus_, corrections_, fanout_, replay_, feed_,
-        anti_entropy_, holds_,
+        state_.journal, timers_, dismissals_, surplus_, retained_outlet_, fanout_, holds_,
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, known_values_, hints_, job_copies_, ended_, lender_, borrower_,
-        declared_,
+        copies_, handover_, window_, hints_, job_copies_, ended_, lender_, borrower_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, held_wills_, pending_receipts_, presence_, manager_,
         ordered_queues_, ordered_workers_, group_backlogs_, puller_, groups_,
         // Messages go on to other shards and nodes.
-        search_, forwarder_, quorum_, offers_, receiver_,
+        search_, forwarder_, retained_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
@@ -157,8 +153,8 @@ class Parts {
         lifecycle_.SendAway(connection, EndCause::kJobsNotStored);
       }};
   queues::ConnectorHolds holds_{uses_, [this](session::Session& queue) { deliverer_.Pump(queue); }};
-  retained::KnownValues known_values_{uses_};
-  retained::OutdatedTopics outdated_{uses_, &known_values_};
+  publish::DoubtfulAcks doubtful_{uses_, &tracker_};
+  retained::Retained retained_{uses_, &tracker_, &doubtful_};
   publish::Deliverer deliverer_{uses_,
                                 &access_,
                                 &sender_,
@@ -171,7 +167,7 @@ class Parts {
                                 &job_copies_,
                                 &receipts_,
                                 &holds_,
-                                &outdated_,
+                                &retained_,
                                 [this](const auto& session, const auto& delivery) {
                                   return ended_.Return(session, delivery);
                                 },
@@ -204,19 +200,15 @@ class Parts {
                                     }};
   groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
   groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
-  publish::Fanout fanout_{uses_,     &deliverer_, &tracker_,  &chooser_,     &owners_,
-                          &workers_, &report_,    &outdated_, &known_values_};
-  retained::UnfinishedPublishes unfinished_{uses_, &outdated_, &known_values_};
-  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &known_values_,
-                                             &unfinished_};
+  publish::Fanout fanout_{uses_,    &deliverer_, &tracker_, &chooser_,
+                          &owners_, &workers_,   &report_,  &retained_};
+  publish::RetainedOutlet retained_outlet_{uses_, &retained_, &deliverer_, &fanout_};
   publish::HintQueue hints_{uses_};
-  retained::RetainedFeed feed_{uses_, &outdated_};
   publish::JobSearch search_{uses_, &window_};
-  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_,      &window_,
-                                &search_, &picker_, &receipts_, &feed_, &unfinished_, &paused_};
-  publish::RetainedQuorum quorum_{uses_, &tracker_, &forwarder_, &feed_};
-  publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
-                                  &receipts_, &feed_,   &paused_,    &quorum_};
+  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_,     &hints_,    &window_,
+                                &search_, &picker_, &receipts_, &retained_, &doubtful_, &paused_};
+  publish::Dispatcher dispatcher_{uses_,      &fanout_,   &forwarder_, &tracker_,
+                                  &receipts_, &retained_, &paused_};
   publish::PublishIntake intake_{uses_, &dispatcher_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
@@ -227,8 +219,8 @@ class Parts {
   clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
   clients::WillDoubts will_doubts_{uses_};
   clients::WillLogins will_logins_{uses_, &access_, &will_doubts_};
-  clients::Wills wills_{uses_,  &access_,  &dispatcher_,   &tracker_,
-                        &feed_, &entries_, &edge_permits_, &will_logins_};
+  clients::Wills wills_{uses_,      &access_,  &dispatcher_,   &tracker_,
+                        &retained_, &entries_, &edge_permits_, &will_logins_};
   clients::HeldWills held_wills_{uses_, &access_, &wills_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Presence presence_{uses_, &wills_, &claims_, &entries_};
@@ -248,9 +240,8 @@ class Parts {
   queues::FullPortions full_portions_{uses_, &portions_, &routes_, &report_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_portions_};
   streams::Streams streams_{uses_, &access_, &stored_, &deliverer_, &fanout_, &tracker_, &owners_};
-  clients::SessionManager manager_{uses_,      &stored_,       &ends_,   &ended_,
-                                   &owners_,   &routes_,       &wills_,  &presence_,
-                                   &outdated_, &known_values_, &streams_};
+  clients::SessionManager manager_{uses_,    &stored_, &ends_,     &ended_,    &owners_,
+                                   &routes_, &wills_,  &presence_, &retained_, &streams_};
   groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
                                      if (worker.asks_about_topics) questions_.RenewStanding(worker);
                                      deliverer_.Pump(worker);
@@ -283,11 +274,9 @@ class Parts {
       uses_,   &state_.quota.connector_budgets,   &trimmer_, &ended_, &report_, &lifecycle_,
       &scale_, [this] { return !loader_.idle(); }};
   TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &ended_};
-  retained::RetainedReplay replay_{uses_, &deliverer_, &outdated_};
   clients::SubscribeHandler subscribe_handler_{
-      uses_,          &access_,     &routes_,           &ended_,     &group_backlogs_,
-      &workers_,      &job_copies_, &promises_,         &lifecycle_, &replay_,
-      &known_values_, &unfinished_, &streams_.readers()};
+      uses_,        &access_,   &routes_,    &ended_,    &group_backlogs_,   &workers_,
+      &job_copies_, &promises_, &lifecycle_, &retained_, &streams_.readers()};
   clients::TopicQuestions questions_{uses_,        &access_,    &lifecycle_,
                                      &held_wills_, &deliverer_, &subscribe_handler_};
   clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,
@@ -313,20 +302,19 @@ class Parts {
   clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
   partition::Copies copies_{uses_};
   clients::Resumption resumption_{uses_, &lifecycle_, &manager_, &dismissals_, &hints_};
-  partition::Handover handover_{uses_,        &fanout_,     &lifecycle_,   &manager_,
-                                &routes_,     &registry_,   &copies_,      &loader_,
-                                &resumption_, &dismissals_, &corrections_, &modules_};
+  partition::Handover handover_{uses_,        &fanout_,     &lifecycle_, &manager_,
+                                &routes_,     &registry_,   &copies_,    &loader_,
+                                &resumption_, &dismissals_, &retained_,  &modules_};
   inspect::OperatorDesk desk_{uses_,     &dispatcher_, &tracker_,       &lifecycle_,
                               &manager_, &declared_,   &ordered_queues_};
   routes::Enlistment enlistment_{uses_};
   routes::TableSender tables_{uses_};
   routes::StaleRoutes stale_{uses_};
   routes::RouteCheck check_{uses_, &routes_, &stale_};
-  retained::AntiEntropy anti_entropy_{uses_};
   catalog::CatalogKeeper catalog_{uses_};
-  partition::ClusterEvents cluster_events_{uses_,     &routes_,      &forwarder_,
-                                           &copies_,  &handover_,    &lifecycle_,
-                                           &catalog_, &corrections_, &modules_};
+  partition::ClusterEvents cluster_events_{uses_,     &routes_,   &forwarder_,
+                                           &copies_,  &handover_, &lifecycle_,
+                                           &catalog_, &retained_, &modules_};
   clients::EdgeRouter edge_router_{uses_, &intake_, &dispatcher_, &reader_, &rates_};
   clients::Clients clients_{uses_,         &reader_,       &lifecycle_,  &deliverer_,  &backlogs_,
                             &edge_router_, &edge_permits_, &dismissals_, &will_logins_};

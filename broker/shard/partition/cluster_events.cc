@@ -42,7 +42,7 @@ void ClusterEvents::On(const LinkDown& down) {
   for (ShardId shard = 0; shard < cluster_.ShardsOf(peer); ++shard)
     mail_.To({peer, shard}).clear();
   for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
-    if (cluster_.OwnerOf(partition) == peer) corrections_.OnOwnerUnlinked(partition);
+    if (cluster_.OwnerOf(partition) == peer) retained_.OnOwnerUnlinked(partition);
   }
   cluster_.PeerDown(peer);
   for (Module* const module : modules_)
@@ -89,7 +89,7 @@ void ClusterEvents::BorrowQuotas() {
 
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {
   const bool mine_before = cluster_.IsMine(partition);
-  if (row.epoch > cluster_.partition(partition).row.epoch) corrections_.OnOwnerLost(partition);
+  if (row.epoch > cluster_.partition(partition).row.epoch) retained_.OnOwnerLost(partition);
   const bool changed = cluster_.SetRow(partition, row);
   if (partition == catalog::kCatalogPartition) catalog_.Check();
   if (cluster_.IsOurPart(partition)) handover_.OnRow(partition, mine_before && changed);

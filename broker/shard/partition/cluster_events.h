@@ -13,7 +13,7 @@
 #include "broker/shard/partition/copies.h"
 #include "broker/shard/partition/handover.h"
 #include "broker/shard/publish/forwarder.h"
-#include "broker/shard/publish/retained_corrections.h"
+#include "broker/shard/retained/retained.h"
 #include "broker/shard/route_sync/route_replica.h"
 
 namespace skein::shard::partition {
@@ -24,7 +24,7 @@ class ClusterEvents final : public Module,
  public:
   ClusterEvents(Uses uses, routes::RouteReplica* routes, publish::Forwarder* forwarder,
                 Copies* copies, Handover* handover, clients::Lifecycle* lifecycle,
-                catalog::CatalogKeeper* catalog, retained::RetainedCorrections* corrections,
+                catalog::CatalogKeeper* catalog, retained::Retained* retained,
                 const Modules* modules)
       : Uses(uses),
         routes_(*routes),
@@ -33,7 +33,7 @@ class ClusterEvents final : public Module,
         handover_(*handover),
         lifecycle_(*lifecycle),
         catalog_(*catalog),
-        corrections_(*corrections),
+        retained_(*retained),
         modules_(*modules) {}
 
   void On(const LinkUp& up);
@@ -72,7 +72,7 @@ class ClusterEvents final : public Module,
   Handover& handover_;
   clients::Lifecycle& lifecycle_;
   catalog::CatalogKeeper& catalog_;
-  retained::RetainedCorrections& corrections_;
+  retained::Retained& retained_;
   const Modules& modules_;
   std::vector<NodeNumber> homes_;  // by partition, see PlacedRow::home
 };

@@ -78,7 +78,7 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
   Announce(partition);
   for (Module* const module : modules_)
     module->OnPartitionLeaving(partition);
-  corrections_.HandOver(partition, to);
+  retained_.OnHandOver(partition, to);
   leaving_[partition] = {to, env_.now, fanout_.jobs_begun(), session::kNoLsn};
   std::vector<SessionRef>& connected = leaving_[partition].connected;
   for (const SessionRef& ref : SessionsOf(partition)) {
@@ -117,7 +117,7 @@ void Handover::ServeAgain(PartitionId partition) {
   env_.stats.handovers_failed.Add();
   leaving_.Erase(partition);
   cluster_.Enter(partition, Partition::kServing);
-  corrections_.Resume(partition);
+  retained_.OnHandOverFailed(partition);
   Announce(partition);
 }
 

@@ -23,7 +23,7 @@
 #include "broker/shard/partition/partition_loader.h"
 #include "broker/shard/partition/wind_down.h"
 #include "broker/shard/publish/fanout.h"
-#include "broker/shard/publish/retained_corrections.h"
+#include "broker/shard/retained/retained.h"
 
 namespace skein::shard::partition {
 
@@ -40,7 +40,7 @@ class Handover final
            clients::SessionManager* manager, routes::RouteReplica* routes,
            clients::ClientRegistry* registry, Copies* copies, PartitionLoader* loader,
            clients::Resumption* resumption, clients::Dismissals* dismissals,
-           retained::RetainedCorrections* corrections, const Modules* modules)
+           retained::Retained* retained, const Modules* modules)
       : Uses(uses),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -51,7 +51,7 @@ class Handover final
         loader_(*loader),
         resumption_(*resumption),
         dismissals_(*dismissals),
-        corrections_(*corrections),
+        retained_(*retained),
         modules_(*modules) {}
 
   void OnStart() override;
@@ -119,7 +119,7 @@ class Handover final
   PartitionLoader& loader_;
   clients::Resumption& resumption_;
   clients::Dismissals& dismissals_;
-  retained::RetainedCorrections& corrections_;
+  retained::Retained& retained_;
   const Modules& modules_;
   bool begun_ = false;
   bool busy_ = false;       // a partition is on its way in or out

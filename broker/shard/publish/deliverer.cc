@@ -193,8 +193,7 @@ void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
   const bool may_refuse = qos != Qos::kAtMostOnce;
   if (bound && !(may_refuse && session.Refuses(judgement.room, env_.limits)))
     return EndUnqueued(*publication, session, qos, Fate::AtBound(judgement.room));
-  if (message.retain() && publication->share == nullptr && outdated_.IsAway(session))
-    outdated_.OnAway(message.topic(), session);
+  if (message.retain() && publication->share == nullptr) retained_.OnDropped(message, session);
   if (judgement.reason == DropReason::kOutputFull) env_.stats.Hit(LimitHit::kMaxOutputBytes);
   if (judgement.reason == DropReason::kDiskFull) env_.stats.Hit(LimitHit::kReserveBytes);
   if (bound) env_.stats.Hit(WhyFull(judgement.room).limit);
@@ -372,10 +371,7 @@ void Deliverer::SendWaiting(const WaitingSend& waiting) {
 }
 
 void Deliverer::Resume(Session& session) {
-  outdated_.OnBack(session);
-  const session::QueueNotes* const notes = session.notes_if_any();
-  if (notes != nullptr && !notes->replays.empty())
-    resumed_.push_back({session.slot(), session.token()});
+  retained_.OnResumed(session);
   Pump(session);
 }
 
@@ -474,7 +470,7 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
     return Withhold(session, connection, sent);
   if (session.had_retry) groups::NoteSent(env_, &session, *sent);
   if (d.message->retain() && d.qos == Qos::kAtLeastOnce && !d.share)
-    outdated_.OnResent(*d.message, session);
+    retained_.OnResent(*d.message, session);
   const bool dup = !LeavesWithQos0(session, connection, d);  // [MQTT-3.3.1-2]
   const auto result = sender_.SendPublish(
       connection,

@@ -11,7 +11,6 @@
 #include <optional>
 #include <span>
 #include <utility>
-#include <vector>
 
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/acks/dedup_window.h"
@@ -28,7 +27,7 @@
 #include "broker/shard/queues/stored_queues.h"
 #include "broker/shard/queues/tenant_caps.h"
 #include "broker/shard/receipts/receipts.h"
-#include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/retained.h"
 
 namespace skein::shard::publish {
 
@@ -46,7 +45,7 @@ class Deliverer final
             queues::StoredQueues* stored, DedupWindow* window, queues::QueueTrimmer* trimmer,
             queues::TenantCaps* tenant_caps, queues::DeliveryEnds* ends, groups::JobCopies* copies,
             receipts::Receipts* receipts, queues::ConnectorHolds* holds,
-            retained::OutdatedTopics* outdated, ReturnToGroup return_to_group, OnRoom on_room)
+            retained::Retained* retained, ReturnToGroup return_to_group, OnRoom on_room)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -59,7 +58,7 @@ class Deliverer final
         copies_(*copies),
         receipts_(*receipts),
         holds_(*holds),
-        outdated_(*outdated),
+        retained_(*retained),
         return_to_group_(std::move(return_to_group)),
         on_room_(std::move(on_room)) {}
 
@@ -82,9 +81,6 @@ class Deliverer final
 
   // The session's client has its CONNACK.
   void Resume(session::Session& session);
-  // Of those sessions, the ones with a retained replay that is not over.
-  bool any_resumed() const { return !resumed_.empty(); }
-  std::vector<SessionRef> TakeResumed() { return std::exchange(resumed_, {}); }
 
   // Sends QoS 2 messages to durable sessions: a message must not reach a client before it is
   // certain that neither it nor its packet id can be forgotten, or the client would be given it
@@ -182,11 +178,10 @@ class Deliverer final
   groups::JobCopies& copies_;
   receipts::Receipts& receipts_;
   queues::ConnectorHolds& holds_;
-  retained::OutdatedTopics& outdated_;
+  retained::Retained& retained_;
   const ReturnToGroup return_to_group_;
   const OnRoom on_room_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
-  std::vector<SessionRef> resumed_;
 };
 
 }  // namespace skein::shard::publish

@@ -17,14 +17,9 @@ namespace {
   return clients::IsForged(env, message);
 }
 
-// Only the publisher's node asks: a peer that refused the message would differ for ever.
-bool ExceedsTenantsRetained(Env& env, const mqtt::Message& message) {
-  const auto [client_id, user_name] = message.origin();
-  tenants::Seat* const seat = env.tenants.OfClient(tenants::HolderOf(client_id, user_name));
-  const uint64_t most = seat == nullptr ? 0 : seat->tenant->quota(tenants::Quota::kRetainedBytes);
-  if (most == 0 || !env.ports.retained->WouldExceed(message, most)) return false;
-  env.tenants.NoteHit(seat, tenants::Quota::kRetainedBytes, client_id);
-  return true;
+retained::Retained::Publish ToRetain(const mqtt::MessagePtr& message, Gate* gate,
+                                     const Dispatcher::Options& options) {
+  return {message, gate, options.dedup, options.anyhow, options.retain_at, options.will_partition};
 }
 
 }  // namespace
@@ -118,10 +113,9 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
   Outcome outcome;
   Publication publication{.message = message, .gate = gate, .anyhow = options.anyhow};
   if (message->retain()) {
-    const mqtt::MessagePtr kept = RetainHere(message, gate, options.retain_at);
-    outcome.retained_full = !kept;
-    if (kept) feed_.NotePublished(*kept);
-    publication.dedup = options.dedup;  // KnownValues notes what a correction must not repeat
+    PublicationId unopened = kNoPublication;  // there is no other disk to wait for
+    outcome.retained_full = retained_.OnPublish(ToRetain(message, gate, options), &unopened) == 0;
+    publication.dedup = options.dedup;  // a correction must not repeat such a message
   }
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
@@ -164,7 +158,6 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
 
 Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate,
                                                   const Options& options) {
-  Outcome outcome;
   Forwarder::Plan& plan = forwarder_.planner().MakePlan(*message, options.node_only);
   if (options.at_edge() && (forwarder_.planner().WhyNoPromise(plan, *message) ||
                             !forwarder_.planner().LeavesAtOnce(plan)))
@@ -175,55 +168,64 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     const std::optional<DropReason> reason = forwarder_.planner().WhyNoPromise(plan, *message);
     if (reason) return Refuse(*message, *reason, gate);
   }
-  const bool sliced = fanout_.Match(*message);
+  Passage passage{message, options, plan, gate, options.number, fanout_.Match(*message)};
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, &plan);
-  outcome.matched = plan.leaves() && !plan.only_streams;
-  std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages, or is queued
-  bool needs_quorum = false;
-  if (message->retain()) {
-    const session::Lsn before = gate == nullptr ? session::kNoLsn : gate->lsn;
-    // Each will counts as repeated, though few are.
-    feed_.ReportIfReplacing(message, options.dedup, /*to_all_owners=*/!options.anyhow);
-    const mqtt::MessagePtr kept = RetainHere(message, gate, options.retain_at);
-    needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
-    if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
-    if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0(plan))
-      gate = &unanswered.emplace();
-    outcome.retained_full = !kept;
-    if (kept) {
-      forwarder_.planner().PlanRetained(kept->received_at());
-      feed_.NotePublished(*kept);
-      feed_.ReportIfRaced(kept);
-      feed_.NoteSkipped(kept->topic(), plan.skipped);
-    }
-  }
-  PublicationId number = options.number;
-  const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
-  if (plan.queues_qos0 && gate == nullptr && FollowsQos0(plan, *message)) [[unlikely]]
-    gate = &unanswered.emplace();
-  const bool waits =
-      doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
-  if (waits && number == kNoPublication) number = tracker_.Open(message, options.dedup.id);
+  passage.outcome.matched = plan.leaves() && !plan.only_streams;
+  if (message->retain()) RetainEverywhere(&passage);
+  SendToOthers(&passage);
+  DeliverHere(&passage);
+  if (passage.number != options.number) tracker_.Leave(passage.number, passage.gate);
+  return passage.outcome;
+}
+
+void Dispatcher::RetainEverywhere(Passage* passage) {
+  const Forwarder::Plan& plan = passage->plan;
+  retained::Retained::Publish publish = ToRetain(passage->message, passage->gate, passage->options);
+  publish.skipped = plan.skipped;
+  const TimeMs retained_at = retained_.OnPublish(publish, &passage->number);
+  if (passage->gate == nullptr && plan.waits() && forwarder_.MayHoldQos0(plan))
+    passage->gate = &passage->unanswered.emplace();
+  passage->outcome.retained_full = retained_at == 0;
+  if (retained_at != 0)
+    forwarder_.planner().PlanRetained(retained_at, retained_.NeedsStartingDisks());
+}
+
+// Opens the publication if its acknowledgement has to wait for anything but the disk.
+[[gnu::always_inline]] inline void Dispatcher::SendToOthers(Passage* passage) {
+  const Forwarder::Plan& plan = passage->plan;
+  const Options& options = passage->options;
+  const bool doubt = passage->gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
+  if (plan.queues_qos0 && passage->gate == nullptr && FollowsQos0(plan, *passage->message))
+      [[unlikely]]
+    passage->gate = &passage->unanswered.emplace();
+  const bool waits = passage->gate != nullptr &&
+                     (doubt || plan.leaves() || passage->sliced || !plan.here.groups.empty());
+  if (waits && passage->number == kNoPublication)
+    passage->number = tracker_.Open(passage->message, options.dedup.id);
   if (doubt) [[unlikely]]
-    forwarder_.doubtful().Add(number);
-  forwarder_.Send(plan, message, options.dedup, number, gate);
-  if (needs_quorum) quorum_.Await(number, options.will_partition);
-  Publication publication{message, gate};
-  publication.dedup = options.dedup;
-  std::vector<std::string> groups = std::move(plan.here.groups);
-  if (!groups.empty() && !options.dedup.repeated) {
-    if (paused_.any()) outcome.matched |= paused_.Hold({message, options.dedup, number}, &groups);
-    outcome.matched |= fanout_.DeliverToGroups(&publication, &groups);
+    forwarder_.doubtful().Add(passage->number);
+  forwarder_.Send(plan, passage->message, options.dedup, passage->number, passage->gate);
+}
+
+[[gnu::always_inline]] inline void Dispatcher::DeliverHere(Passage* passage) {
+  const mqtt::MessagePtr& message = passage->message;
+  const DedupId& dedup = passage->options.dedup;
+  const PublicationId number = passage->number;
+  bool& matched = passage->outcome.matched;
+  Publication publication{message, passage->gate};
+  publication.dedup = dedup;
+  std::vector<std::string> groups = std::move(passage->plan.here.groups);
+  if (!groups.empty() && !dedup.repeated) {
+    if (paused_.any()) matched |= paused_.Hold({message, dedup, number}, &groups);
+    matched |= fanout_.DeliverToGroups(&publication, &groups);
   }
   for (const std::string& group : groups)
-    outcome.matched |= forwarder_.PassToGroup(message, options.dedup, number, group, {});
-  const DeliveryScope scope = std::move(plan.here.scope);
-  publication.scope = plan.all_here ? nullptr : &scope;
-  const bool later = sliced && gate != nullptr;
-  outcome.matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
-  if (number != kNoPublication && options.number == kNoPublication) tracker_.Leave(number, gate);
-  return outcome;
+    matched |= forwarder_.PassToGroup(message, dedup, number, group, {});
+  const DeliveryScope scope = passage->plan.here.scope;
+  publication.scope = passage->plan.all_here ? nullptr : &scope;
+  const bool later = passage->sliced && passage->gate != nullptr;
+  matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
 }
 
 [[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,
@@ -353,56 +355,6 @@ bool Dispatcher::CostsTooMuch(std::string_view topic) {
   if (!ExceedsMatchSteps(topic)) return false;
   env_.stats.Hit(LimitHit::kMaxMatchSteps);
   return true;
-}
-
-mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate,
-                                        TimeMs retain_at) {
-  if (retain_at != 0) {
-    mqtt::MessagePtr kept = message->ReceivedAt(retain_at);
-    const session::Lsn lsn = feed_.Retain(kept);
-    if (gate != nullptr) gate->lsn = std::max(gate->lsn, lsn);
-    return kept;
-  }
-  if (journal_.disk_full()) {
-    Gate nobody;
-    Refuse(*message, DropReason::kDiskFull, gate == nullptr ? &nobody : gate);
-    return {};
-  }
-  if (message->has_origin() && ExceedsTenantsRetained(env_, *message)) {
-    env_.stats.Drop(DropReason::kRetainedFull);
-    if (tracing_.on()) TraceDropped(*message, DropReason::kRetainedFull);
-    return {};
-  }
-  mqtt::MessagePtr kept = message;
-  const RetainedStore::PutResult result =
-      cluster_.clustered() ? env_.ports.retained->PutLatest(&kept) : env_.ports.retained->Put(kept);
-  if (result == RetainedStore::PutResult::kFull) {
-    env_.stats.Drop(DropReason::kRetainedFull);
-    env_.stats.Hit(LimitHit::kMaxRetained);
-    LogNotRetained(*message);
-    if (tracing_.on()) [[unlikely]]
-      TraceDropped(*message, DropReason::kRetainedFull);
-    return {};
-  }
-  if (tracing_.on()) [[unlikely]] {
-    const char* const why = message->payload().empty() ? "what was retained is removed" : "";
-    tracing_.NoteStep(trace::Step::kRetained, *message, {.why = why, .retain = true});
-  }
-  journal_.AppendRetained(kept);
-  if (gate != nullptr) gate->lsn = journal_.last();
-  return kept;
-}
-
-// A publisher of MQTT 3.x or of QoS 0 is not told.
-void Dispatcher::LogNotRetained(const mqtt::Message& message) {
-  const mqtt::Origin origin = message.origin();
-  if (!env_.ports.log->Enabled(LogLevel::kWarn) ||
-      !env_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id},
-                              env_.now))
-    return;
-  env_.Log(
-      LogLevel::kWarn, "retained.refused",
-      {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
 }
 
 void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "broker/shard/acks/ack_tracker.h"
@@ -15,9 +16,8 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/fanout.h"
 #include "broker/shard/publish/forwarder.h"
-#include "broker/shard/publish/retained_quorum.h"
 #include "broker/shard/receipts/receipts.h"
-#include "broker/shard/retained/retained_feed.h"
+#include "broker/shard/retained/retained.h"
 
 namespace skein::shard::publish {
 
@@ -25,16 +25,15 @@ class Dispatcher
     : private Uses<Env, ClusterMap, Journal, Postbox, SubscriptionTable, Quota, Tracing> {
  public:
   Dispatcher(Uses uses, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
-             receipts::Receipts* receipts, retained::RetainedFeed* feed,
-             groups::PausedGroups* paused, RetainedQuorum* quorum)
+             receipts::Receipts* receipts, retained::Retained* retained,
+             groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         forwarder_(*forwarder),
         tracker_(*tracker),
         receipts_(*receipts),
-        feed_(*feed),
+        retained_(*retained),
         paused_(*paused),
-        quorum_(*quorum),
         dedup_salt_(env_.ports.random()) {}
 
   struct Options {
@@ -94,9 +93,7 @@ class Dispatcher
 
   // Retains a message that is delivered to nobody. False: there is no room.
   bool Retain(const mqtt::MessagePtr& message, Gate* gate) {
-    const mqtt::MessagePtr kept = RetainHere(message, gate);
-    if (kept && cluster_.clustered()) feed_.Announce(kept);
-    return static_cast<bool>(kept);
+    return retained_.Store(message, gate);
   }
 
   // Names a QoS 2 message that nobody but us sends.
@@ -109,11 +106,22 @@ class Dispatcher
   bool CostsTooMuch(std::string_view topic);
 
  private:
+  // A message on its way through the stages of PublishEverywhere().
+  struct Passage {
+    const mqtt::MessagePtr& message;
+    const Options& options;
+    Forwarder::Plan& plan;
+    Gate* gate = nullptr;
+    PublicationId number = kNoPublication;
+    bool sliced = false;  // see Fanout::Match()
+    Outcome outcome = {};
+    std::optional<Gate> unanswered =
+        {};  // of QoS 0 that is held behind older messages, or is queued
+  };
+
   // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
   routing::Fullness FullnessFor(std::string_view topic, uint64_t cost, const session::Session* own);
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
-  // As it is retained, perhaps at a later time; null: there is no room.
-  mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate, TimeMs retain_at = 0);
   Outcome PublishWithIdentity(const mqtt::Message& message, Gate* gate, const Options& options);
   Outcome PublishHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   // Its part after the match, where a group's copy may have to wait, or has waited before a crash.
@@ -121,13 +129,16 @@ class Dispatcher
   // False: no member can have it.
   bool SendToGroup(const groups::PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  // Its stages.
+  void RetainEverywhere(Passage* passage);
+  void SendToOthers(Passage* passage);
+  void DeliverHere(Passage* passage);
   // Returns true if QoS 0 can be followed to its queues like QoS 1, so that a partition that moves
   // loses none. Reports the loss if the message would have to wait and cannot.
   bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);
   // PublishEverywhere() for a QoS 1 message that gets receipts.
   Outcome PublishOnce(const mqtt::MessagePtr& message, Gate* gate, Options options);
   void IssueNoSubscriber(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
-  void LogNotRetained(const mqtt::Message& message);
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);
 
@@ -135,9 +146,8 @@ class Dispatcher
   Forwarder& forwarder_;
   AckTracker& tracker_;
   receipts::Receipts& receipts_;
-  retained::RetainedFeed& feed_;
+  retained::Retained& retained_;
   groups::PausedGroups& paused_;
-  RetainedQuorum& quorum_;
   uint64_t dedup_salt_;
 };
 

@@ -100,36 +100,14 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
   return subscribed_;
 }
 
-[[gnu::noinline]] void Fanout::NoteGiven(const Publication& publication) {
-  if (publication.dedup.id == 0) return known_.OnDelivered(*publication.message, publication.scope);
-  known_.OnDeliveredOnce(*publication.message, publication.given);
-  outdated_.OnGivenOnce(publication.message->topic(), publication.given);
+[[gnu::noinline]] void Fanout::NoteRetained(const Publication& publication) {
+  retained_.OnDelivering({publication.message, publication.scope, publication.dedup,
+                          deliverer_.AnybodyHas(publication.dedup), matches_});
 }
 
-[[gnu::noinline]] void Fanout::NoteRetained(const Publication& publication) {
-  if (deliverer_.AnybodyHas(publication.dedup)) {
-    outdated_.OnSkipped(publication.message->topic(), publication.scope);
-    // The other partitions get it now, which matters only if it is not the stored value.
-    if (env_.ports.retained->Holds(*publication.message)) return;
-  }
-  const mqtt::Message& message = *publication.message;
-  const bool listed =
-      outdated_.OnDelivered(publication.message, publication.scope, publication.dedup.repeated);
-  const bool doubts = listed && known_.IsOld(message.topic()) && outdated_.IsOvertaken(message);
-  // A message that must not be repeated takes the place of a missed one with QoS 0.
-  const bool replaces =
-      publication.dedup.id != 0 && outdated_.has_parked() && !outdated_.IsOvertaken(message);
-  if (!doubts && !replaces) return;
-  const auto receivers = retained::OutdatedTopics::Receivers::Of(publication.scope);
-  for (const auto* subscribers : matches_.plain) {
-    for (const routing::Subscriber& subscriber : *subscribers) {
-      const Session& session = sessions_[subscriber.session];
-      if (!session.recorded() || !receivers.Has(session)) continue;
-      if (doubts) known_.Doubt(message.topic(), session.key.partition);
-      if (replaces && std::min(message.qos(), subscriber.qos()) != Qos::kAtMostOnce)
-        outdated_.OnQueued(message.topic(), session);
-    }
-  }
+[[gnu::noinline]] void Fanout::NoteGiven(const Publication& publication) {
+  retained_.OnDelivered(*publication.message, publication.scope, publication.dedup,
+                        publication.given);
 }
 
 bool Fanout::DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups) {
@@ -289,43 +267,13 @@ std::shared_ptr<const Fanout::TargetList> Fanout::ListFor(const Publication& pub
   return last_list_;
 }
 
-// As a job, it follows the messages of its topic that are still being delivered.
-void Fanout::Correct(const mqtt::MessagePtr& stored, const retained::OutdatedTopics::Entry& entry) {
-  subscriptions_.Match(stored->topic(), &matches_);
-  routing::Subscribers owed;
-  // The store does not remember the QoS of a deletion.
-  const bool may_be_qos2 = stored->qos() == Qos::kExactlyOnce || stored->payload().empty();
-  for (const auto* subscribers : matches_.plain) {
-    for (routing::Subscriber subscriber : *subscribers) {
-      Session& session = sessions_[subscriber.session];
-      const bool qos2 = may_be_qos2 && subscriber.qos() == Qos::kExactlyOnce;
-      const bool qos0 = std::min(stored->qos(), subscriber.qos()) == Qos::kAtMostOnce;
-      const bool given = session.recorded() && subscriber.qos() != Qos::kAtMostOnce &&
-                         known_.Has(*stored, session.key.partition);
-      if (subscriber.retain_handling() == 2) continue;
-      if (!entry.IsOwedTo(session, {subscriber.no_local(), qos0, qos2, given})) {
-        // The publish that its queue is to get may turn out to be a repeated one.
-        if (outdated_.stopping() && session.recorded() && entry.missed.Has(session))
-          known_.Suspect(stored->topic(), session.key.partition);
-        continue;
-      }
-      if (!cluster_.Serves(session.key)) continue;  // see RetainedCorrections::HandOver()
-      if (qos0 && outdated_.IsAway(session)) {
-        outdated_.OnAway(stored->topic(), session);
-        continue;
-      }
-      session.had_replay = true;
-      subscriber.flags |= routing::Subscriber::kRetainAsPublished;
-      owed.push_back(subscriber);
-    }
-  }
-  if (owed.empty()) return;
-  env_.ports.progress->replayed_at = env_.now;  // a newer value may be under way, as for a replay
-  matches_.plain = {&owed};
+void Fanout::DeliverLater(const mqtt::MessagePtr& message,
+                          const routing::Subscribers& subscribers) {
+  matches_.plain = {&subscribers};
   auto list = std::make_shared<TargetList>();
-  Collect(*stored, list.get());
+  Collect(*message, list.get());
   matches_.plain.clear();
-  AddJob(stored, std::move(list));
+  AddJob(message, std::move(list));
 }
 
 Fanout::Job& Fanout::AddJob(const mqtt::MessagePtr& message,

@@ -23,8 +23,7 @@
 #include "broker/shard/publish/deliverer.h"
 #include "broker/shard/publish/publication.h"
 #include "broker/shard/queues/drop_report.h"
-#include "broker/shard/retained/known_values.h"
-#include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/retained.h"
 
 namespace skein::shard::publish {
 
@@ -38,7 +37,7 @@ class Fanout final : public Module,
 
   Fanout(Uses uses, Deliverer* deliverer, AckTracker* tracker, groups::MemberChooser* chooser,
          groups::BacklogOwners* owners, groups::Workers* workers, queues::DropReport* report,
-         retained::OutdatedTopics* outdated, retained::KnownValues* known)
+         retained::Retained* retained)
       : Uses(uses),
         deliverer_(*deliverer),
         tracker_(*tracker),
@@ -46,8 +45,7 @@ class Fanout final : public Module,
         owners_(*owners),
         workers_(*workers),
         report_(*report),
-        outdated_(*outdated),
-        known_(*known) {}
+        retained_(*retained) {}
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
@@ -66,9 +64,8 @@ class Fanout final : public Module,
   // the loss of a declared queue.
   bool DropForGroup(std::string_view group, const mqtt::Message& message);
 
-  // Gives a topic's stored value to those who are owed it, and whose subscription has asked for
-  // retained messages.
-  void Correct(const mqtt::MessagePtr& stored, const retained::OutdatedTopics::Entry& entry);
+  // Gives the message to these subscribers, behind the fan-outs that wait.
+  void DeliverLater(const mqtt::MessagePtr& message, const routing::Subscribers& subscribers);
 
   // One slice of the waiting fan-outs.
   bool OnTurn() override {
@@ -163,8 +160,7 @@ class Fanout final : public Module,
   groups::BacklogOwners& owners_;
   groups::Workers& workers_;
   queues::DropReport& report_;
-  retained::OutdatedTopics& outdated_;
-  retained::KnownValues& known_;
+  retained::Retained& retained_;
   ImageCache images_;
   routing::SubscriptionTable::Matches matches_;
   size_t receivers_ = 0;    // of the plain ones

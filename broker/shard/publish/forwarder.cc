@@ -199,12 +199,9 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   const bool only_retained = mail.retained_at != 0 && mail.scope.empty() && mail.groups.empty();
   if (mail.dedup.repeated ? !only_retained : mail.dedup.id != 0 && search_.MeetsOtherCopy(&mail))
     gate.lsn = journal_.last();
-  if (mail.retained_at != 0) gate.lsn = std::max(gate.lsn, feed_.RetainFrom(from, mail));
   PartitionSet unserved = TakeUnserved(from, &mail);
-  if (mail.message->retain()) {
-    unfinished_.OnArrived(*mail.message, mail.scope);
-    if (mail.token == kNoToken) feed_.NoteSkipped(mail.message->topic(), unserved);
-  }
+  if (mail.message->retain())
+    gate.lsn = std::max(gate.lsn, retained_.OnForwarded(from, mail, unserved));
   gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
                    mail.token != kNoToken && unserved.empty();
   const bool sliced = fanout_.Match(*mail.message);
@@ -277,7 +274,7 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
 void Forwarder::BeginStop() {
   for (const auto& [number, entry] : hold_.entries()) {
     const mqtt::Message& message = *tracker_.Find(number)->message;
-    if (message.retain()) feed_.NoteSkipped(message.topic(), entry.partitions);
+    if (message.retain()) retained_.OnStranded(message, entry.partitions);
   }
 }
 

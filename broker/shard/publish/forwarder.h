@@ -14,18 +14,17 @@
 
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/acks/dedup_window.h"
+#include "broker/shard/acks/doubtful_acks.h"
 #include "broker/shard/acks/hold_queue.h"
 #include "broker/shard/groups/paused_groups.h"
 #include "broker/shard/groups/share_picker.h"
 #include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/doubtful_acks.h"
 #include "broker/shard/publish/fanout.h"
 #include "broker/shard/publish/hint_queue.h"
 #include "broker/shard/publish/job_search.h"
 #include "broker/shard/publish/planner.h"
 #include "broker/shard/receipts/receipts.h"
-#include "broker/shard/retained/retained_feed.h"
-#include "broker/shard/retained/unfinished_publishes.h"
+#include "broker/shard/retained/retained.h"
 
 namespace skein::shard::publish {
 
@@ -33,8 +32,8 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
  public:
   Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
             DedupWindow* window, JobSearch* search, groups::SharePicker* picker,
-            receipts::Receipts* receipts, retained::RetainedFeed* feed,
-            retained::UnfinishedPublishes* unfinished, groups::PausedGroups* paused)
+            receipts::Receipts* receipts, retained::Retained* retained, DoubtfulAcks* doubtful,
+            groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         tracker_(*tracker),
@@ -44,9 +43,9 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
         search_(*search),
         picker_(*picker),
         receipts_(*receipts),
-        feed_(*feed),
-        unfinished_(*unfinished),
-        planner_(*this, fanout, hold, hints, picker, feed, paused) {}
+        retained_(*retained),
+        doubtful_(*doubtful),
+        planner_(*this, fanout, hold, hints, picker, paused) {}
 
   using Part = Planner::Part;
   using Plan = Planner::Plan;
@@ -135,10 +134,9 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   JobSearch& search_;
   groups::SharePicker& picker_;
   receipts::Receipts& receipts_;
-  retained::RetainedFeed& feed_;
-  retained::UnfinishedPublishes& unfinished_;
+  retained::Retained& retained_;
+  DoubtfulAcks& doubtful_;
   Planner planner_;
-  DoubtfulAcks doubtful_{*this, &tracker_};
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at
   TimeMs look_at_ = 0;         // when that is due whatever the map says

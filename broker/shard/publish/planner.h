@@ -16,21 +16,18 @@
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/fanout.h"
 #include "broker/shard/publish/hint_queue.h"
-#include "broker/shard/retained/retained_feed.h"
 
 namespace skein::shard::publish {
 
 class Planner : private Uses<Env, ClusterMap, Journal> {
  public:
   Planner(Uses uses, Fanout* fanout, const HoldQueue* hold, const HintQueue* hints,
-          groups::SharePicker* picker, const retained::RetainedFeed* feed,
-          groups::PausedGroups* paused)
+          groups::SharePicker* picker, groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         hold_(*hold),
         hints_(*hints),
         picker_(*picker),
-        feed_(*feed),
         paused_(*paused) {}
 
   // Where a message has to go.
@@ -79,16 +76,9 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   bool MayWaitWithoutOutbox(const Plan& plan, uint64_t bytes) const;
   // No part of the plan has to wait for an owner or for a slow link.
   bool LeavesAtOnce(const Plan& plan) const;
-  // Without the peers that start, a retained message would be on too few disks.
-  bool NeedsStartingDisks() const {
-    size_t disks = feed_.leaving() ? 0 : 1;
-    for (const ShardAddress partner : cluster_.partners())
-      disks += cluster_.other(partner).skipped ? 0 : 1;
-    return disks < std::max(2U, env_.options.min_copies);
-  }
-  // Every peer is to retain it, as this node has at that time.
-  void PlanRetained(TimeMs retained_at) {
-    const bool needs_skipped = NeedsStartingDisks();
+  // Every peer is to retain it, as this node has at that time. needs_skipped: the peers that start
+  // have to answer, too.
+  void PlanRetained(TimeMs retained_at, bool needs_skipped) {
     for (const ShardAddress partner : cluster_.partners()) {
       Part& part = PartFor(partner);
       part.awaited = !cluster_.other(partner).skipped || needs_skipped || !part.scope.empty() ||
@@ -124,7 +114,6 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   const HoldQueue& hold_;
   const HintQueue& hints_;
   groups::SharePicker& picker_;
-  const retained::RetainedFeed& feed_;
   groups::PausedGroups& paused_;
   Plan plan_;
   routing::RouteTable::Matches matches_;

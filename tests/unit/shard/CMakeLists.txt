@@ -21,7 +21,7 @@ skein_test(shard_test
     retained/comparison_test.cc retained/deleted_tenant_test.cc retained/retained_expiry_test.cc retained/retained_order_test.cc
     retained/corrections_test.cc retained/failover_corrections_test.cc retained/moved_corrections_test.cc
     retained/link_corrections_test.cc retained/single_node_corrections_test.cc retained/unfinished_publishes_test.cc
-    retained/recent_writes_test.cc retained/retained_pace_test.cc retained/retained_resume_test.cc
+    retained/recent_writes_test.cc retained/retained_pace_test.cc retained/retained_quorum_test.cc retained/retained_resume_test.cc
     receipts/receipts_test.cc
     queues/connector_holds_test.cc queues/queue_expiry_test.cc queues/stored_queue_test.cc
     groups/borrower_test.cc groups/deserted_group_test.cc groups/qos0_jobs_test.cc groups/share_picker_test.cc groups/shared_groups_test.cc
@@ -30,7 +30,7 @@ skein_test(shard_test
     publish/job_search_test.cc publish/large_payloads_test.cc publish/outbox_test.cc publish/own_messages_test.cc
     publish/packet_ids_test.cc
     publish/payload_hashing_test.cc publish/promises_test.cc publish/qos0_room_test.cc publish/refusal_order_test.cc
-    publish/retained_quorum_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/upgrade_qos0_test.cc
+    publish/unacknowledged_test.cc publish/unrouted_test.cc publish/upgrade_qos0_test.cc
     publish/late_mail_test.cc publish/work_test.cc
     jobs/job_failures_test.cc jobs/job_puller_test.cc jobs/lanes_test.cc jobs/ordered_queue_test.cc jobs/queue_order_test.cc
     jobs/shared_backlog_test.cc

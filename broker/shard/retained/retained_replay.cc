@@ -1,4 +1,4 @@
-#include "broker/shard/publish/retained_replay.h"
+#include "broker/shard/retained/retained_replay.h"
 
 #include <algorithm>
 #include <utility>
@@ -122,8 +122,8 @@ void RetainedReplay::Store(const Session& session, const Replay& replay, bool ov
 
 // --- their turns ---
 
-bool RetainedReplay::RunSome() {
-  for (const SessionRef& ref : deliverer_.TakeResumed()) {
+bool RetainedReplay::RunSome(Outlet* outlet) {
+  for (const SessionRef& ref : std::exchange(resumed_, {})) {
     Session* const session = sessions_.Find(ref);
     if (session != nullptr && session->connected()) WaitingOf(*session);
   }
@@ -132,7 +132,7 @@ bool RetainedReplay::RunSome() {
     if (left_ <= 0) return true;
     const auto waiting = waiting_.begin();
     int64_t steps = kSlice;
-    const Progress progress = Serve(&*waiting, &steps);
+    const Progress progress = Serve(&*waiting, &steps, outlet);
     left_ -= static_cast<int64_t>(kSlice) - steps;
     more |= progress == Progress::kMore;
     if (progress == Progress::kDone) {
@@ -145,7 +145,7 @@ bool RetainedReplay::RunSome() {
   return more;
 }
 
-RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps) {
+RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps, Outlet* outlet) {
   Session* const session = sessions_.Find(waiting->session);
   if (session == nullptr) return Progress::kDone;
   if (!session->connected()) {
@@ -159,8 +159,8 @@ RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps)
     const auto newest = waiting->newest.find(replay.mark.filter);
     if (newest->second == replay.number) {
       Connection& connection = connections_[session->connection];
-      const Progress progress = connection.http ? ServeRead(connection, &replay)
-                                                : Slice(waiting, *session, &replay, steps);
+      const Progress progress = connection.http ? ServeRead(connection, &replay, outlet)
+                                                : Slice(waiting, *session, &replay, steps, outlet);
       if (progress != Progress::kDone) return progress;
       Store(*session, replay, /*over=*/true);
       waiting->newest.erase(newest);
@@ -172,13 +172,14 @@ RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps)
 }
 
 RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& session, Replay* replay,
-                                               int64_t* steps) {
+                                               int64_t* steps, Outlet* outlet) {
   const std::string& filter = replay->mark.filter;
   const auto options = OptionsOf(session, filter);
   if (!options) return Progress::kDone;
-  const Connection* const connection = publish::ServingConnection(connections_, session);
-  if (connection == nullptr || !cluster_.Serves(session.key)) return Progress::kWait;
-  if (connection->held != nullptr && connection->held->Waits(replay->suback)) {
+  const Connection& connection = connections_[session.connection];
+  if (connection.state != Connection::State::kServing || !cluster_.Serves(session.key))
+    return Progress::kWait;
+  if (connection.held != nullptr && connection.held->Waits(replay->suback)) {
     // Until then, some nodes send the subscription a value and others miss it with the deletion.
     env_.ports.progress->replayed_at = env_.now;
     return Progress::kWait;
@@ -188,7 +189,7 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
   // What waits costs nothing: else a turn of those only would be followed by the next at once. A
   // message is read when it can be given, so that no newer one of its topic comes in between.
   while (*steps > 0) {
-    if (!HasTurn(waiting, session)) return Progress::kWait;
+    if (!HasTurn(waiting, session, *outlet)) return Progress::kWait;
     if (replay->reader == nullptr) {
       session.had_replay = true;
       env_.ports.progress->replayed_at = env_.now;
@@ -200,7 +201,7 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
     const size_t before = replay->reader->examined();
     const RetainedReader::Result result = replay->reader->Read(env_.ExpiryNow(), 1, &found_);
     *steps -= static_cast<int64_t>(replay->reader->examined() - before + found_.size());
-    if (!found_.empty() && Offer(session, *options, found_.front(), replay))
+    if (!found_.empty() && Offer(session, *options, found_.front(), replay, outlet))
       waiting->spent = std::min(waiting->spent + kSentAReplayTurn, SentTo(session));
     if (result == RetainedReader::Result::kDone) return Progress::kDone;
     if (result == RetainedReader::Result::kPending) return Progress::kWait;
@@ -209,7 +210,8 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
 }
 
 // A read has no subscription, so no publish races with it, and no correction follows.
-RetainedReplay::Progress RetainedReplay::ServeRead(Connection& caller, Replay* read) {
+RetainedReplay::Progress RetainedReplay::ServeRead(Connection& caller, Replay* read,
+                                                   Outlet* outlet) {
   if (read->reader == nullptr) read->reader = Open(read->mark.filter);
   found_.clear();
   if (read->reader != nullptr) {
@@ -218,7 +220,7 @@ RetainedReplay::Progress RetainedReplay::ServeRead(Connection& caller, Replay* r
       return result == RetainedReader::Result::kPending ? Progress::kWait : Progress::kMore;
   }
   if (!found_.empty() && !env_.tenants.IsVoid(*found_.front()))
-    deliverer_.SendRetained(caller, found_.front());
+    outlet->Answer(caller, found_.front());
   connections_.CallerOf(caller).EndRead();
   connections_.MarkDirty(caller);
   return Progress::kDone;
@@ -229,35 +231,22 @@ std::unique_ptr<RetainedReader> RetainedReplay::Open(std::string_view filter) co
   return env_.ports.sys == nullptr ? nullptr : env_.ports.sys->Open(filter);
 }
 
-// Half of each bound is left to live messages.
-bool RetainedReplay::HasTurn(Waiting* waiting, const Session& session) const {
-  const Limits& limits = env_.limits;
-  const Connection& connection = connections_[session.connection];
-  if (!session.has_queued() && publish::HasRoom(connection, limits)) {
-    waiting->spent = SentTo(session);
-    return true;
-  }
-  if (SentTo(session) < waiting->spent + kSentAReplayTurn) return false;
-  const session::QueueBounds bounds = session.Bounds(limits);
-  const uint64_t allowance = limits.max_output_bytes / 2;
-  return session.unsent_messages() < bounds.messages / 2 &&
-         session.held_bytes() < bounds.bytes / 2 &&
-         session.RoomFor(limits.max_output_bytes, limits) != session::Room::kFullTotal &&
-         publish::MayBuffer(session, connection, 0, allowance) &&
-         publish::MayBuffer(session, connection, UINT64_MAX, allowance);
+bool RetainedReplay::HasTurn(Waiting* waiting, const Session& session, const Outlet& outlet) {
+  const Outlet::Room room = outlet.RoomOf(session);
+  if (room == Outlet::Room::kFree) waiting->spent = SentTo(session);
+  if (room != Outlet::Room::kBehindOthers) return room == Outlet::Room::kFree;
+  return SentTo(session) >= waiting->spent + kSentAReplayTurn;
 }
 
 bool RetainedReplay::Offer(Session& session, const routing::SubscriptionOptions& options,
-                           const mqtt::MessagePtr& message, Replay* replay) {
+                           const mqtt::MessagePtr& message, Replay* replay, Outlet* outlet) {
   replay->repeating = replay->repeating && routing::EncodeRetainedKey(message->topic()) <=
                                                routing::EncodeRetainedKey(replay->mark.after);
   if (replay->repeating && std::min(message->qos(), options.qos) != Qos::kAtMostOnce) return false;
   if (options.no_local && message->publisher() == session.token()) return false;
   if (env_.tenants.IsVoid(*message)) return false;
   outdated_.OnReplayed(*message, session);
-  publish::Publication publication{message};
-  deliverer_.Offer(&publication, session, options.qos, true,
-                   std::span(&options.identifier, options.identifier == 0 ? 0 : 1));
+  outlet->Offer(session, options, message);
   if (replay->repeating) return true;
   replay->mark.after = message->topic();
   if (++replay->unmarked == kMarkEvery) {

@@ -23,14 +23,13 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/deliverer.h"
 #include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/outlet.h"
 
 namespace skein::shard::retained {
 
-class RetainedReplay final
-    : public Module,
-      private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, SubscriptionTable> {
+class RetainedReplay
+    : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
   static constexpr size_t kSlice = 256;
   static constexpr size_t kFilters = 1'024;      // that may be asked for in vain, see Start()
@@ -42,8 +41,7 @@ class RetainedReplay final
     kMarked,  // the Subscribed record has to say so
   };
 
-  RetainedReplay(Uses uses, publish::Deliverer* deliverer, OutdatedTopics* outdated)
-      : Uses(uses), deliverer_(*deliverer), outdated_(*outdated) {}
+  RetainedReplay(Uses uses, OutdatedTopics* outdated) : Uses(uses), outdated_(*outdated) {}
 
   // existed: the subscription replaced one with the same filter; changed: with other options.
   Plan PlanFor(const session::Session& session, std::string_view filter,
@@ -55,13 +53,19 @@ class RetainedReplay final
     Add(&WaitingOf(caller), {.mark = {std::string(topic), {}}});
   }
 
-  bool OnTurn() override {
+  // The session's client has its CONNACK, so the replays of its last connection go on.
+  void OnResumed(const session::Session& session) {
+    const session::QueueNotes* const notes = session.notes_if_any();
+    if (notes != nullptr && !notes->replays.empty())
+      resumed_.push_back({session.slot(), session.token()});
+  }
+
+  bool BeginTurn(Outlet* outlet) {
     left_ = env_.limits.retained_slice;
-    return Run();
+    return Run(outlet);
   }
   // Goes on while the turn has something left. True if there is more that need not wait.
-  bool Run() { return !idle() && RunSome(); }
-  bool idle() const { return waiting_.empty() && !deliverer_.any_resumed(); }
+  bool Run(Outlet* outlet) { return (!waiting_.empty() || !resumed_.empty()) && RunSome(outlet); }
 
  private:
   struct Replay {
@@ -94,21 +98,22 @@ class RetainedReplay final
                                                         std::string_view filter) const;
   void Store(const session::Session& session, const Replay& replay, bool over);
 
-  bool RunSome();
+  bool RunSome(Outlet* outlet);
   // kDone: nothing is left for the session. *steps: what it may cost, and in the end what is left.
-  Progress Serve(Waiting* waiting, int64_t* steps);
-  Progress Slice(Waiting* waiting, session::Session& session, Replay* replay, int64_t* steps);
-  Progress ServeRead(Connection& caller, Replay* read);
+  Progress Serve(Waiting* waiting, int64_t* steps, Outlet* outlet);
+  Progress Slice(Waiting* waiting, session::Session& session, Replay* replay, int64_t* steps,
+                 Outlet* outlet);
+  Progress ServeRead(Connection& caller, Replay* read, Outlet* outlet);
   // Returns null if it is about $SYS, and the broker says nothing about itself.
   std::unique_ptr<RetainedReader> Open(std::string_view filter) const;
   // The session takes another message now, and neither that nor a live one is dropped for it.
-  bool HasTurn(Waiting* waiting, const session::Session& session) const;
+  static bool HasTurn(Waiting* waiting, const session::Session& session, const Outlet& outlet);
   // False: the session has it already, or does not want it.
   bool Offer(session::Session& session, const routing::SubscriptionOptions& options,
-             const mqtt::MessagePtr& message, Replay* replay);
+             const mqtt::MessagePtr& message, Replay* replay, Outlet* outlet);
 
-  publish::Deliverer& deliverer_;
   OutdatedTopics& outdated_;
+  std::vector<SessionRef> resumed_;
   std::list<Waiting> waiting_;
   absl::flat_hash_map<uint64_t, std::list<Waiting>::iterator> of_session_;  // by token
   uint64_t number_ = 0;

@@ -16,20 +16,24 @@
 #include <vector>
 
 #include "broker/shard/acks/ack_tracker.h"
+#include "broker/shard/acks/doubtful_acks.h"
 #include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/forwarder.h"
 #include "broker/shard/retained/retained_feed.h"
 
-namespace skein::shard::publish {
+namespace skein::shard::retained {
 
 class RetainedQuorum final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
-  RetainedQuorum(Uses uses, AckTracker* tracker, Forwarder* forwarder, retained::RetainedFeed* feed)
-      : Uses(uses), tracker_(*tracker), forwarder_(*forwarder), feed_(*feed) {}
+  RetainedQuorum(Uses uses, publish::AckTracker* tracker, publish::DoubtfulAcks* doubtful,
+                 RetainedFeed* feed)
+      : Uses(uses), tracker_(*tracker), doubtful_(*doubtful), feed_(*feed) {}
 
-  // Makes the publication wait. Its message has been appended here and sent to the peers.
-  // will_partition: all in-sync copies of it have to be among the disks; or kNoPartition.
+  // Makes the publication wait. Its message has been appended here, and is sent to the peers in
+  // this turn. will_partition: all in-sync copies of it have to be among the disks; or
+  // kNoPartition.
   void Await(PublicationId number, session::PartitionId will_partition);
+  // Returns true if a message would be on too few disks without the peers that start.
+  bool NeedsStartingDisks() const;
   // This node may leave for good, so its disk counts no longer. NodeProgress::peers_synced tells
   // when the peers have synced all that they have applied. May be called again.
   void BeginLeave();
@@ -70,9 +74,9 @@ class RetainedQuorum final : public Module, private Uses<Env, ClusterMap, Journa
   // Counts different zones or machines, but no more than disks_.
   size_t CountSites(const std::vector<ShardAddress>& shards, std::string Site::*name) const;
 
-  AckTracker& tracker_;
-  Forwarder& forwarder_;
-  retained::RetainedFeed& feed_;
+  publish::AckTracker& tracker_;
+  publish::DoubtfulAcks& doubtful_;
+  RetainedFeed& feed_;
   const size_t disks_ = std::max({2U, env_.options.copies, env_.options.min_copies});
   bool busy_ = false;                 // there may be a round
   std::optional<Round> open_;         // the peers have not been asked yet
@@ -81,4 +85,4 @@ class RetainedQuorum final : public Module, private Uses<Env, ClusterMap, Journa
   uint64_t synced_here_ = 0;  // the last round that this node's disk has answered
 };
 
-}  // namespace skein::shard::publish
+}  // namespace skein::shard::retained

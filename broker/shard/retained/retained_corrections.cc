@@ -1,4 +1,4 @@
-#include "broker/shard/publish/retained_corrections.h"
+#include "broker/shard/retained/retained_corrections.h"
 
 #include <optional>
 #include <utility>
@@ -27,6 +27,39 @@ void RetainedCorrections::Beat() {
   });
   // Until the review, a planned stop may still count as a failure.
   if (failures_at_ == kNever) outdated_.ReviewLostConnections(!failures_.empty());
+}
+
+void RetainedCorrections::OnDelivering(const Delivery& delivery) {
+  const mqtt::Message& message = *delivery.message;
+  if (delivery.is_duplicate) {
+    outdated_.OnSkipped(message.topic(), delivery.scope);
+    // The other partitions get it now, which matters only if it is not the stored value.
+    if (env_.ports.retained->Holds(message)) return;
+  }
+  const bool listed =
+      outdated_.OnDelivered(delivery.message, delivery.scope, delivery.dedup.repeated);
+  const bool doubts = listed && known_.IsOld(message.topic()) && outdated_.IsOvertaken(message);
+  // A message that must not be repeated takes the place of a missed one with QoS 0.
+  const bool replaces =
+      delivery.dedup.id != 0 && outdated_.has_parked() && !outdated_.IsOvertaken(message);
+  if (!doubts && !replaces) return;
+  const auto receivers = OutdatedTopics::Receivers::Of(delivery.scope);
+  for (const auto* subscribers : delivery.matches.plain) {
+    for (const routing::Subscriber& subscriber : *subscribers) {
+      const session::Session& session = sessions_[subscriber.session];
+      if (!session.recorded() || !receivers.Has(session)) continue;
+      if (doubts) known_.Doubt(message.topic(), session.key.partition);
+      if (replaces && std::min(message.qos(), subscriber.qos()) != Qos::kAtMostOnce)
+        outdated_.OnQueued(message.topic(), session);
+    }
+  }
+}
+
+void RetainedCorrections::OnDelivered(const mqtt::Message& message, const DeliveryScope* scope,
+                                      const DedupId& dedup, const PartitionSet& given) {
+  if (dedup.id == 0) return known_.OnDelivered(message, scope);
+  known_.OnDeliveredOnce(message, given);
+  outdated_.OnGivenOnce(message.topic(), given);
 }
 
 void RetainedCorrections::BeginStop() {
@@ -261,9 +294,9 @@ void RetainedCorrections::ReviewKnownValues(const Gaps& gaps) {
   });
 }
 
-bool RetainedCorrections::Run() {
+bool RetainedCorrections::Run(Outlet* outlet) {
   std::vector<mqtt::MessagePtr> found;
-  for (size_t left = kTopicsATurn; left > 0 && !fanout_.congested(); --left) {
+  for (size_t left = kTopicsATurn; left > 0 && !outlet->congested(); --left) {
     if (reader_ == nullptr) {
       if (outdated_.next_at() > env_.now) {
         if (completes_) CompleteAll();
@@ -279,12 +312,12 @@ bool RetainedCorrections::Run() {
     if (found.empty() && result == RetainedReader::Result::kPending) return false;
     if (found.empty() && result == RetainedReader::Result::kMore) continue;
     reader_.reset();
-    Correct(found.empty() ? mqtt::MessagePtr() : found.front());
+    Correct(found.empty() ? mqtt::MessagePtr() : found.front(), outlet);
   }
   return true;
 }
 
-void RetainedCorrections::Correct(mqtt::MessagePtr stored) {
+void RetainedCorrections::Correct(mqtt::MessagePtr stored, Outlet* outlet) {
   std::optional<OutdatedTopics::Entry> entry = outdated_.Finish(topic_);
   if (!entry || (stored && env_.tenants.IsVoid(*stored))) return;
   if (!stored) {
@@ -297,7 +330,43 @@ void RetainedCorrections::Correct(mqtt::MessagePtr stored) {
                                   .retain = true,
                                   .received_at = removed_at != 0 ? removed_at : env_.now});
   }
-  fanout_.Correct(stored, *entry);
+  const routing::Subscribers owed = FindOwed(*stored, *entry);
+  if (owed.empty()) return;
+  env_.ports.progress->replayed_at = env_.now;  // a newer value may be under way, as for a replay
+  outlet->FanOut(stored, owed);
+}
+
+routing::Subscribers RetainedCorrections::FindOwed(const mqtt::Message& stored,
+                                                   const OutdatedTopics::Entry& entry) {
+  subscriptions_.Match(stored.topic(), &matches_);
+  routing::Subscribers owed;
+  // The store does not remember the QoS of a deletion.
+  const bool may_be_qos2 = stored.qos() == Qos::kExactlyOnce || stored.payload().empty();
+  for (const auto* subscribers : matches_.plain) {
+    for (routing::Subscriber subscriber : *subscribers) {
+      session::Session& session = sessions_[subscriber.session];
+      const bool qos2 = may_be_qos2 && subscriber.qos() == Qos::kExactlyOnce;
+      const bool qos0 = std::min(stored.qos(), subscriber.qos()) == Qos::kAtMostOnce;
+      const bool given = session.recorded() && subscriber.qos() != Qos::kAtMostOnce &&
+                         known_.Has(stored, session.key.partition);
+      if (subscriber.retain_handling() == 2) continue;
+      if (!entry.IsOwedTo(session, {subscriber.no_local(), qos0, qos2, given})) {
+        // The publish that its queue is to get may turn out to be a repeated one.
+        if (outdated_.stopping() && session.recorded() && entry.missed.Has(session))
+          known_.Suspect(stored.topic(), session.key.partition);
+        continue;
+      }
+      if (!cluster_.Serves(session.key)) continue;  // see HandOver()
+      if (qos0 && outdated_.IsAway(session)) {
+        outdated_.OnAway(stored.topic(), session);
+        continue;
+      }
+      session.had_replay = true;
+      subscriber.flags |= routing::Subscriber::kRetainAsPublished;
+      owed.push_back(subscriber);
+    }
+  }
+  return owed;
 }
 
 }  // namespace skein::shard::retained

@@ -1,4 +1,4 @@
-#include "broker/shard/publish/retained_quorum.h"
+#include "broker/shard/retained/retained_quorum.h"
 
 #include <string_view>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 
-namespace skein::shard::publish {
+namespace skein::shard::retained {
 
 void RetainedQuorum::Await(PublicationId number, session::PartitionId will_partition) {
   if (!open_) open_ = MakeRound();
@@ -16,11 +16,18 @@ void RetainedQuorum::Await(PublicationId number, session::PartitionId will_parti
   busy_ = true;
 }
 
+bool RetainedQuorum::NeedsStartingDisks() const {
+  size_t disks = feed_.leaving() ? 0 : 1;
+  for (const ShardAddress partner : cluster_.partners())
+    disks += cluster_.other(partner).skipped ? 0 : 1;
+  return disks < std::max(2U, env_.options.min_copies);
+}
+
 // A peer without `retained_syncs` answers the publish itself after its sync, so it is not asked.
 RetainedQuorum::Round RetainedQuorum::MakeRound() const {
   Round round;
   round.awaited.push_back(cluster_.self());
-  const bool needs_skipped = forwarder_.planner().NeedsStartingDisks();
+  const bool needs_skipped = NeedsStartingDisks();
   for (const ShardAddress partner : cluster_.partners()) {
     const ClusterMap::Other& other = cluster_.other(partner);
     round.needs_all |= !other.retained_syncs;
@@ -132,7 +139,7 @@ void RetainedQuorum::OnPeerDown(NodeNumber peer) {
     changed.push_back(number);
     // This node may be the one that is cut off, and must not settle for its own disk then.
     for (const Waiter& waiter : round.waiters)
-      forwarder_.doubtful().AddIfInDoubt(waiter.number);
+      doubtful_.AddIfInDoubt(waiter.number);
   }
   for (const uint64_t number : changed)
     Release(number);
@@ -182,4 +189,4 @@ size_t RetainedQuorum::CountSites(const std::vector<ShardAddress>& shards,
   return names.size();
 }
 
-}  // namespace skein::shard::publish
+}  // namespace skein::shard::retained

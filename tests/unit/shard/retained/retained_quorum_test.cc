@@ -6,7 +6,7 @@
 #include "gtest/gtest.h"
 #include "tests/unit/shard/transcript.h"
 
-namespace skein::shard::publish {
+namespace skein::shard::retained {
 namespace {
 
 class RetainedQuorumTest : public testing::Test {
@@ -159,4 +159,4 @@ TEST_F(RetainedQuorumTest, ANodeThatLeavesWaitsForAllDisksAndCountsNoLonger) {
 }
 
 }  // namespace
-}  // namespace skein::shard::publish
+}  // namespace skein::shard::retained

@@ -18,12 +18,21 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/fanout.h"
 #include "broker/shard/retained/known_values.h"
 #include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/outlet.h"
 #include "broker/shard/retained/unfinished_publishes.h"
 
 namespace skein::shard::retained {
+
+// A publish with the retain flag that is about to go to this shard's subscribers.
+struct Delivery {
+  const mqtt::MessagePtr& message;
+  const DeliveryScope* scope = nullptr;  // null: for every session that matches
+  DedupId dedup = {};
+  bool is_duplicate = false;  // some of this shard's sessions have had it
+  const routing::SubscriptionTable::Matches& matches;
+};
 
 class RetainedCorrections final
     : public Module,
@@ -34,26 +43,28 @@ class RetainedCorrections final
   // Another shard may also still be retaining that node's last writes.
   static constexpr TimeMs kReviewPauseMs = 250;
 
-  RetainedCorrections(Uses uses, OutdatedTopics* outdated, publish::Fanout* fanout,
-                      KnownValues* known, UnfinishedPublishes* unfinished)
-      : Uses(uses),
-        outdated_(*outdated),
-        fanout_(*fanout),
-        known_(*known),
-        unfinished_(*unfinished) {}
+  RetainedCorrections(Uses uses, OutdatedTopics* outdated, KnownValues* known,
+                      UnfinishedPublishes* unfinished)
+      : Uses(uses), outdated_(*outdated), known_(*known), unfinished_(*unfinished) {}
 
   void OnStart() override;
   void OnRecovered() override { review_from_ = env_.now; }
-  bool OnTurn() override {
+  // Returns true if more can be sent at once.
+  bool Send(Outlet* outlet) {
     if (failures_at_ <= env_.now) ReviewFailures();
     if (ReviewAt() <= env_.now) ReviewRecentWrites();
-    return (reader_ != nullptr || outdated_.next_at() <= env_.now || completes_) && Run();
+    return (reader_ != nullptr || outdated_.next_at() <= env_.now || completes_) && Run(outlet);
   }
   TimeMs NextWake() const override {
     return std::min({failures_at_, ReviewAt(), reader_ != nullptr ? kNever : outdated_.next_at()});
   }
   // Call once a second.
   void Beat();
+
+  void OnDelivering(const Delivery& delivery);
+  // given: the partitions that have got a message with a deduplication id.
+  void OnDelivered(const mqtt::Message& message, const DeliveryScope* scope, const DedupId& dedup,
+                   const PartitionSet& given);
 
   // A shard that stops queues its corrections without their usual wait.
   void BeginStop();
@@ -114,13 +125,14 @@ class RetainedCorrections final
   // For a subscription with QoS 1 or 2.
   bool MayLack(session::PartitionId partition, const RecentWrites::Write& write) const;
   void Adopt(session::PartitionId partition);
-  bool Run();
+  bool Run(Outlet* outlet);
   void CompleteAll();
   // stored: null if nothing is retained.
-  void Correct(mqtt::MessagePtr stored);
+  void Correct(mqtt::MessagePtr stored, Outlet* outlet);
+  // Returns the subscriptions that are owed the value and can get it now.
+  routing::Subscribers FindOwed(const mqtt::Message& stored, const OutdatedTopics::Entry& entry);
 
   OutdatedTopics& outdated_;
-  publish::Fanout& fanout_;
   KnownValues& known_;
   UnfinishedPublishes& unfinished_;
   std::map<NodeNumber, Failure> failures_;  // the recent ones, and those with `moving` partitions
