@@ -30,7 +30,7 @@ FOR_DEVELOPERS = ("docs/internals", "docs/adr")
 GENERATED_PAGES = {f"docs/reference/{name}.md" for name in (
     "alerts", "api", "command-line", "configuration", "conformance", "log-events", "metrics", "reason-codes", "values")}
 PARTS = "broker/shard/node/parts.h"
-BACKWARD_REFERENCES = 15  # from a part of the shard to one that is declared later. This number may only fall.
+BACKWARD_REFERENCES = 13  # from a part of the shard to one that is declared later. This number may only fall.
 
 # The folders of broker/, and those of broker/shard. Each may include itself and those before it, so none is in a cycle.
 BROKER = ("base", "mqtt", "net", "routing", "access", "session", "rules", "connectors", "shard", "server", "admin")

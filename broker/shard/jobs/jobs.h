@@ -7,7 +7,7 @@
 
 #include <functional>
 
-#include "broker/shard/groups/alarm.h"
+#include "broker/shard/groups/groups.h"
 #include "broker/shard/jobs/ack_deadlines.h"
 #include "broker/shard/jobs/backlog_receiver.h"
 #include "broker/shard/jobs/dead_letter_replays.h"
@@ -19,6 +19,7 @@
 #include "broker/shard/jobs/ordered_workers.h"
 #include "broker/shard/kernel/state.h"
 #include "broker/shard/publish/dispatcher.h"
+#include "broker/shard/queues/queues.h"
 
 namespace skein::shard::jobs {
 
@@ -35,21 +36,14 @@ class Jobs final : public Module {
     publish::Dispatcher* dispatcher;
     receipts::Receipts* receipts;
     receipts::PendingReceipts* pending_receipts;
-    queues::DropReport* report;
-    queues::DeliveryEnds* ends;
-    queues::StoredQueues* stored;
+    queues::Queues* queues;
+    groups::Groups* groups;
     routes::RouteReplica* routes;
-    groups::Alarm* alarm;
-    groups::Workers* workers;
-    groups::BacklogOwners* owners;
-    groups::SharePicker* picker;
-    groups::JobCopies* copies;
-    groups::PausedGroups* paused;
-    std::function<session::Session&(const session::Session& queue)> dead_letters_of;
-    std::function<void(Connection& worker, EndCause cause)> close;
   };
 
-  Jobs(const ShardState::Services& uses, const TimeMs* now, const Neighbours& with);
+  Jobs(const ShardState::Services& uses, const TimeMs* now, const Neighbours& with,
+       BacklogReceiver::DeadLettersOf dead_letters_of,
+       std::function<void(Connection& worker, EndCause cause)> close);
 
   JobPuller& puller() { return puller_; }
   BacklogReceiver& receiver() { return receiver_; }

@@ -36,7 +36,7 @@ void Core::Start() {
   if (startup_.stage() == Startup::Stage::kRecovering) FinishRecovery();
   if (!serving()) return;
   clients_.relayed().Serve();
-  cluster_events_.Beat();  // a node that refuses every publish never says that it is ready
+  ownership_.events().Beat();  // a node that refuses every publish never says that it is ready
   state_.env.ports.progress->serving.fetch_add(1);
 }
 
@@ -58,7 +58,7 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
   std::visit(Overloaded{
                  [&](const LinkDown& down) {
                    clients_.EndRelays(down.node);
-                   cluster_events_.On(down);
+                   ownership_.events().On(down);
                  },
                  [](const LinkProbe&) {},  // the links send the padding
                  [&](const ClockDispute& dispute) { state_.env.trusts_clock = !dispute.disputed; },
@@ -78,8 +78,8 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
                    drain_.BeginCallers();
                  },
                  [&](const CloseSockets& order) { surplus_.Begin(order); },
-                 [&](const LinkUp& up) { cluster_events_.On(up); },
-                 [&](const auto& decision) { cluster_events_.OnDecision(decision); },
+                 [&](const LinkUp& up) { ownership_.events().On(up); },
+                 [&](const auto& decision) { ownership_.events().OnDecision(decision); },
              },
              event);
 }
@@ -95,7 +95,7 @@ void Core::Retire(bool by_plan) {
 void Core::Beat() {
   retained_.Beat();
   clients_.io().CloseDisplaced();
-  cluster_events_.Beat();
+  ownership_.events().Beat();
 }
 
 // Often enough: who is not looked at before is refused by its receivers' queues.
@@ -122,9 +122,9 @@ bool Core::ApplyQueueRules() {
 void Core::Redefine(const Definitions& definitions) {
   const Definitions before = state_.env.Redefine(definitions);
   const ShardOptions& options = state_.env.options;
-  picker_.Redefine(state_.env.shares, options.queues);
+  groups_.picker().Redefine(state_.env.shares, options.queues);
   if (options.queues != before.queues) access_.RecheckWorkers();
-  ends_.OnRedefined();
+  queues_.ends().OnRedefined();
   rates_.OnRedefined();
   state_.tracing.OnRedefined();
   state_.quota.budgets.SetLimits(options);
@@ -138,7 +138,7 @@ void Core::Redefine(const Definitions& definitions) {
   state_.quota.budgets.node().Signal();
   state_.quota.connector_budgets.node().Signal();
   LookForRoom();
-  full_queues_.ReviewAll();
+  quotas_.full_queues().ReviewAll();
 }
 
 // Out of line, so that a turn without pages pays nothing for them.
@@ -209,13 +209,13 @@ void Core::Commit() {
 }
 
 void Core::OnStore() {
-  more_work_ |= loader_.OnStore();
+  more_work_ |= ownership_.loader().OnStore();
   if (state_.journal.queues().Collect()) HandOutPages();
   OnDurable();
 }
 
 void Core::OnDurable() {
-  const session::Lsn own = copies_.OnStore();
+  const session::Lsn own = ownership_.copies().OnStore();
   jobs_.lender().OnOwnDurable(own);
   const session::Lsn durable = std::min(own, state_.journal.loan_writes().confirmed());
   state_.journal.set_durable(durable);

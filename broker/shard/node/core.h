@@ -40,11 +40,12 @@ class Core : private Parts {
   // Sends all clients away. Turns go on until stopped(), or for as long as the runner can wait.
   void BeginStop();
   bool stopped() const {
-    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() && borrower_.idle() &&
-           retained_.idle();
+    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() &&
+           groups_.borrower().idle() && retained_.idle();
   }
   bool needs_other_shards() const {
-    return !borrower_.idle() || (tracker_.size() > 0 && !state_.cluster.queuing_qos0().empty());
+    return !groups_.borrower().idle() ||
+           (tracker_.size() > 0 && !state_.cluster.queuing_qos0().empty());
   }
   // A message has not reached all of its receivers here.
   bool delivering() const { return fanout_.jobs_done() < fanout_.jobs_begun(); }
@@ -56,11 +57,11 @@ class Core : private Parts {
   streams::Streams& streams() { return streams_; }
   const jobs::OrderedQueues& ordered_queues() const { return jobs_.ordered_queues(); }
   inspect::JobKeepers job_keepers() const {
-    return {owners_, jobs_.ordered_queues(), jobs_.ordered_workers()};
+    return {groups_.owners(), jobs_.ordered_queues(), jobs_.ordered_workers()};
   }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }
-  const partition::Copies& copies() const { return copies_; }
+  const partition::Copies& copies() const { return ownership_.copies(); }
   inspect::OperatorDesk& desk() { return desk_; }
   receipts::Withdrawals& withdrawals() { return withdrawals_; }
   inspect::PendingScans& pending_scans() { return pending_scans_; }
@@ -75,7 +76,7 @@ class Core : private Parts {
   }
   // The same for all that is too much to visit every second.
   void CheckEverything() const {
-    owners_.CheckInvariants();
+    groups_.owners().CheckInvariants();
     for (const Module* const module : modules_)
       module->CheckEverything();
   }
@@ -142,7 +143,7 @@ class Core : private Parts {
 
   // There is more to do that needs no event.
   bool more_work() {
-    return more_work_ || fanout_.can_run() || groups_alarm_.at() <= state_.env.now ||
+    return more_work_ || fanout_.can_run() || groups_.alarm().at() <= state_.env.now ||
            !state_.mail.own.empty() || !state_.quota.reviews.empty() ||
            !state_.connections.overflowed.empty() || !state_.connections.dirty.empty() ||
            !state_.journal.settled.empty() || clients_.io().has_unread();

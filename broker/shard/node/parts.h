@@ -28,7 +28,7 @@
 #include "broker/shard/clients/timers.h"
 #include "broker/shard/clients/topic_questions.h"
 #include "broker/shard/clients/wills.h"
-#include "broker/shard/groups/share_picker.h"
+#include "broker/shard/groups/groups.h"
 #include "broker/shard/inspect/dead_letter_sweeps.h"
 #include "broker/shard/inspect/operator_desk.h"
 #include "broker/shard/inspect/pending_scans.h"
@@ -37,10 +37,7 @@
 #include "broker/shard/kernel/state.h"
 #include "broker/shard/node/own_mail.h"
 #include "broker/shard/node/startup.h"
-#include "broker/shard/partition/cluster_events.h"
-#include "broker/shard/partition/copies.h"
-#include "broker/shard/partition/handover.h"
-#include "broker/shard/partition/partition_loader.h"
+#include "broker/shard/partition/ownership.h"
 #include "broker/shard/publish/deliverer.h"
 #include "broker/shard/publish/dispatcher.h"
 #include "broker/shard/publish/fanout.h"
@@ -49,19 +46,11 @@
 #include "broker/shard/publish/promises.h"
 #include "broker/shard/publish/retained_outlet.h"
 #include "broker/shard/publish/sender.h"
-#include "broker/shard/queues/connector_holds.h"
-#include "broker/shard/queues/drop_report.h"
-#include "broker/shard/queues/queue_trimmer.h"
-#include "broker/shard/queues/stored_queues.h"
-#include "broker/shard/quotas/full_queues.h"
-#include "broker/shard/quotas/quota_enforcer.h"
-#include "broker/shard/quotas/tenant_queues.h"
+#include "broker/shard/queues/queues.h"
+#include "broker/shard/quotas/quotas.h"
 #include "broker/shard/receipts/receipts.h"
 #include "broker/shard/retained/retained.h"
-#include "broker/shard/route_sync/enlistment.h"
-#include "broker/shard/route_sync/route_check.h"
-#include "broker/shard/route_sync/route_replica.h"
-#include "broker/shard/route_sync/table_sender.h"
+#include "broker/shard/route_sync/route_sync.h"
 #include "broker/shard/streams/streams.h"
 
 namespace skein::shard {
@@ -78,12 +67,13 @@ class Parts {
         // Gaps in a peer's routes are found before a change is applied. A peer that comes up hears
         // at once that it may skip this node, and of the rows before any other mail. Stale routes
         // are looked for when a table's last routes have been applied.
-        check_, enlistment_, tables_, routes_, stale_, cluster_events_,
+        routes_.check(), routes_.enlistment(), routes_.tables(), routes_.replica(), routes_.stale(),
+        ownership_.events(),
         // Work that is already under way.
-        state_.journal, timers_, dismissals_, surplus_, retained_outlet_, fanout_, holds_,
+        state_.journal, timers_, dismissals_, surplus_, retained_outlet_, fanout_, queues_.holds(),
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, hints_, job_copies_, jobs_.ended(), jobs_.lender(), borrower_,
-        declared_,
+        ownership_.copies(), ownership_.handover(), window_, hints_, groups_.copies(),
+        jobs_.ended(), jobs_.lender(), groups_.borrower(), declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, held_wills_, pending_receipts_, presence_, manager_,
         jobs_.ordered_queues(), jobs_.ordered_workers(), jobs_.backlogs(), jobs_.puller(), jobs_,
@@ -94,14 +84,14 @@ class Parts {
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, will_logins_, will_doubts_, own_mail_, questions_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
-        streams_, tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_portions_,
-        full_queues_, clients_, drain_);
+        streams_, quotas_.tenants(), quotas_.enforcer(), quotas_.connector_enforcer(),
+        queues_.trimmer(), quotas_.full_portions(), quotas_.full_queues(), clients_, drain_);
   }
 
   // Calls visit() with the parts that read stored queues (broker/shard/kernel/page_reads.h).
   template <class Visit>
   void WithReaders(Visit visit) {
-    visit(stored_, window_, trimmer_, hints_, jobs_, withdrawals_, pending_scans_,
+    visit(queues_.stored(), window_, queues_.trimmer(), hints_, jobs_, withdrawals_, pending_scans_,
           dead_letter_sweeps_, streams_, desk_);
   }
 
@@ -121,74 +111,66 @@ class Parts {
         dispatcher_.Publish(receipt, publish::Dispatcher::Options(), std::move(done));
       }};
   receipts::Receipts receipts_{uses_, &pending_receipts_};
-  queues::DropReport report_{uses_};
-  queues::DeliveryEnds ends_{uses_, &receipts_, &report_};
-  queues::Portions portions_{uses_};
-  queues::StoredQueues stored_{uses_, &ends_, &portions_,
-                               [this](session::Session& session) { deliverer_.Pump(session); },
-                               [this](const auto& session, uint64_t sequence) {
-                                 owners_.OnOutdated(session, sequence);
-                                 if (session.of_queue())
-                                   jobs_.ordered_queues().OnRemoved(session, sequence);
-                               }};
+  queues::Queues queues_{uses_, &receipts_,
+                         [this](session::Session& session) { deliverer_.Pump(session); },
+                         [this](const auto& session, uint64_t sequence) {
+                           groups_.owners().OnOutdated(session, sequence);
+                           if (session.of_queue())
+                             jobs_.ordered_queues().OnRemoved(session, sequence);
+                         }};
   publish::DedupWindow window_{uses_};
-  queues::QueueTrimmer trimmer_{uses_, &stored_, &portions_};
-  queues::TenantCaps tenant_caps_{uses_, &portions_, &trimmer_};
   publish::HoldQueue hold_{uses_};
   publish::AckTracker tracker_{uses_, &hold_};
-  groups::Borrower borrower_{
-      uses_, [this](session::PartitionId id) {
-        if (job_copies_.DelaysHandover(id) || jobs_.ended().DelaysHandover(id)) return false;
+  groups::Groups groups_{
+      &state_, &access_, &tracker_,
+      [this](session::PartitionId id) {
+        if (groups_.copies().DelaysHandover(id) || jobs_.ended().DelaysHandover(id)) return false;
         jobs_.ended().LeaveToLender(id);
         return true;
-      }};
-  groups::JobCopies job_copies_{
-      uses_, &borrower_, [this](const session::Session& member, bool gently) {
+      },
+      [this](const session::Session& member, bool gently) {
         Connection& connection = state_.connections[member.connection];
         if (gently) return dismissals_.Dismiss(connection, EndCause::kJobsNotStored);
         lifecycle_.SendAway(connection, EndCause::kJobsNotStored);
       }};
-  queues::ConnectorHolds holds_{uses_, [this](session::Session& queue) { deliverer_.Pump(queue); }};
   publish::DoubtfulAcks doubtful_{uses_, &tracker_};
   retained::Retained retained_{uses_, &tracker_, &doubtful_};
   publish::Deliverer deliverer_{uses_,
                                 &access_,
                                 &sender_,
                                 &tracker_,
-                                &stored_,
+                                &queues_.stored(),
                                 &window_,
-                                &trimmer_,
-                                &tenant_caps_,
-                                &ends_,
-                                &job_copies_,
+                                &queues_.trimmer(),
+                                &queues_.tenant_caps(),
+                                &queues_.ends(),
+                                &groups_.copies(),
                                 &receipts_,
-                                &holds_,
+                                &queues_.holds(),
                                 &retained_,
                                 [this](const auto& session, const auto& delivery) {
                                   return jobs_.ended().Return(session, delivery);
                                 },
                                 [this](session::Session* worker) { jobs_.OnRoom(worker); }};
-  receipts::Withdrawals withdrawals_{uses_, &stored_, &deliverer_};
+  receipts::Withdrawals withdrawals_{uses_, &queues_.stored(), &deliverer_};
   inspect::PendingScans pending_scans_{uses_, &withdrawals_, &receipts_, &deliverer_};
-  inspect::DeadLetterSweeps dead_letter_sweeps_{uses_, &stored_, &deliverer_};
-  groups::Alarm groups_alarm_;  // of Jobs
-  groups::Workers workers_{uses_};
-  groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
-  groups::SharePicker picker_{
-      state_.env.shares, &state_.cluster, state_.env.ports.random,
-      [this](const auto& route, TimeMs at) { return workers_.IsDeserted(route, at); },
-      state_.env.options.queues};
-  groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
-  groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
-  publish::Fanout fanout_{uses_,    &deliverer_, &tracker_, &chooser_,
-                          &owners_, &workers_,   &report_,  &retained_};
+  inspect::DeadLetterSweeps dead_letter_sweeps_{uses_, &queues_.stored(), &deliverer_};
+  publish::Fanout fanout_{uses_,
+                          &deliverer_,
+                          &tracker_,
+                          &groups_.chooser(),
+                          &groups_.owners(),
+                          &groups_.workers(),
+                          &queues_.report(),
+                          &retained_};
   publish::RetainedOutlet retained_outlet_{uses_, &retained_, &deliverer_, &fanout_};
   publish::HintQueue hints_{uses_};
   publish::JobSearch search_{uses_, &window_};
-  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_,     &hints_,    &window_,
-                                &search_, &picker_, &receipts_, &retained_, &doubtful_, &paused_};
-  publish::Dispatcher dispatcher_{uses_,      &fanout_,   &forwarder_, &tracker_,
-                                  &receipts_, &retained_, &paused_};
+  publish::Forwarder forwarder_{uses_,      &fanout_,   &tracker_,  &hold_,
+                                &hints_,    &window_,   &search_,   &groups_.picker(),
+                                &receipts_, &retained_, &doubtful_, &groups_.paused()};
+  publish::Dispatcher dispatcher_{uses_,      &fanout_,   &forwarder_,      &tracker_,
+                                  &receipts_, &retained_, &groups_.paused()};
   publish::PublishIntake intake_{uses_, &dispatcher_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   clients::RateLimiter rates_{uses_};
@@ -200,36 +182,20 @@ class Parts {
   clients::HeldWills held_wills_{uses_, &access_, &wills_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Presence presence_{uses_, &wills_, &claims_, &entries_};
-  routes::RouteReplica routes_{uses_, &owners_};
+  routes::RouteSync routes_{uses_, &groups_.owners()};
   jobs::Jobs jobs_{
       uses_,
       &state_.env.now,
-      {&access_,
-       &sender_,
-       &tracker_,
-       &window_,
-       &deliverer_,
-       &search_,
-       &dispatcher_,
-       &receipts_,
-       &pending_receipts_,
-       &report_,
-       &ends_,
-       &stored_,
-       &routes_,
-       &groups_alarm_,
-       &workers_,
-       &owners_,
-       &picker_,
-       &job_copies_,
-       &paused_,
-       [this](const auto& queue) -> session::Session& { return declared_.DeadLettersOf(queue); },
-       [this](Connection& worker, EndCause cause) { lifecycle_.Close(worker, cause); }}};
-  queues::FullPortions full_portions_{uses_, &portions_, &routes_, &report_};
-  queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_portions_};
-  streams::Streams streams_{uses_, &access_, &stored_, &deliverer_, &fanout_, &tracker_, &owners_};
-  clients::SessionManager manager_{uses_,    &stored_, &ends_,     &jobs_.ended(), &owners_,
-                                   &routes_, &wills_,  &presence_, &retained_,     &streams_};
+      {&access_, &sender_, &tracker_, &window_, &deliverer_, &search_, &dispatcher_, &receipts_,
+       &pending_receipts_, &queues_, &groups_, &routes_.replica()},
+      [this](const auto& queue) -> session::Session& { return declared_.DeadLettersOf(queue); },
+      [this](Connection& worker, EndCause cause) { lifecycle_.Close(worker, cause); }};
+  streams::Streams streams_{uses_,    &access_,  &queues_.stored(), &deliverer_,
+                            &fanout_, &tracker_, &groups_.owners()};
+  clients::SessionManager manager_{uses_,          &queues_.stored(), &queues_.ends(),
+                                   &jobs_.ended(), &groups_.owners(), &routes_.replica(),
+                                   &wills_,        &presence_,        &retained_,
+                                   &streams_};
   groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
                                      if (worker.asks_about_topics) questions_.RenewStanding(worker);
                                      deliverer_.Pump(worker);
@@ -243,7 +209,7 @@ class Parts {
       &manager_,
       &wills_,
       &held_wills_,
-      &routes_,
+      &routes_.replica(),
       &claims_,
       &presence_,
       &edge_permits_,
@@ -253,22 +219,17 @@ class Parts {
   clients::ClientRegistry registry_{uses_,        &lifecycle_, &wills_,
                                     &held_wills_, &presence_,  &edge_permits_};
   clients::Backlogs backlogs_{uses_, &lifecycle_};
-  partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
-  queues::UserScale scale_{uses_, [this](Tally* memory) {
-                             jobs_.ended().WeighUnstored(memory);
-                             clients_.relays().Weigh(memory);
-                             streams_.readers().Weigh(memory);
-                           }};
-  queues::QuotaEnforcer enforcer_{
-      uses_,    &state_.quota.budgets, &trimmer_, &jobs_.ended(),
-      &report_, &lifecycle_,           &scale_,   [this] { return !loader_.idle(); }};
-  queues::QuotaEnforcer connector_enforcer_{
-      uses_,   &state_.quota.connector_budgets,   &trimmer_, &jobs_.ended(), &report_, &lifecycle_,
-      &scale_, [this] { return !loader_.idle(); }};
-  TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &jobs_.ended()};
-  clients::SubscribeHandler subscribe_handler_{
-      uses_,        &access_,   &routes_,    &jobs_.ended(), &jobs_.backlogs(),  &workers_,
-      &job_copies_, &promises_, &lifecycle_, &retained_,     &streams_.readers()};
+  clients::SubscribeHandler subscribe_handler_{uses_,
+                                               &access_,
+                                               &routes_.replica(),
+                                               &jobs_.ended(),
+                                               &jobs_.backlogs(),
+                                               &groups_.workers(),
+                                               &groups_.copies(),
+                                               &promises_,
+                                               &lifecycle_,
+                                               &retained_,
+                                               &streams_.readers()};
   clients::TopicQuestions questions_{uses_,        &access_,    &lifecycle_,
                                      &held_wills_, &deliverer_, &subscribe_handler_};
   clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,
@@ -284,7 +245,7 @@ class Parts {
                                          &lifecycle_,
                                          &publish_handler_,
                                          &subscribe_handler_,
-                                         &ends_,
+                                         &queues_.ends(),
                                          &jobs_.failures(),
                                          &jobs_.ordered_workers()};
   clients::PacketReader reader_{uses_,
@@ -298,30 +259,34 @@ class Parts {
                                 &wills_,
                                 &questions_};
   clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
-  partition::Copies copies_{uses_};
   clients::Resumption resumption_{uses_, &lifecycle_, &manager_, &dismissals_, &hints_};
-  partition::Handover handover_{uses_,        &fanout_,     &lifecycle_, &manager_,
-                                &routes_,     &registry_,   &copies_,    &loader_,
-                                &resumption_, &dismissals_, &retained_,  &modules_};
+  catalog::CatalogKeeper catalog_{uses_};
+  partition::Ownership ownership_{
+      uses_,     &modules_, &catalog_,   &retained_, &routes_.replica(), &fanout_,    &forwarder_,
+      &entries_, &manager_, &lifecycle_, &registry_, &dismissals_,       &resumption_};
+  queues::Quotas quotas_{&state_,
+                         &queues_,
+                         &routes_.replica(),
+                         &jobs_.ended(),
+                         &lifecycle_,
+                         [this](Tally* memory) {
+                           jobs_.ended().WeighUnstored(memory);
+                           clients_.relays().Weigh(memory);
+                           streams_.readers().Weigh(memory);
+                         },
+                         [this] { return !ownership_.loader().idle(); }};
   inspect::OperatorDesk desk_{uses_,      &dispatcher_,           &tracker_, &lifecycle_, &manager_,
                               &declared_, &jobs_.ordered_queues()};
-  routes::Enlistment enlistment_{uses_};
-  routes::TableSender tables_{uses_};
-  routes::StaleRoutes stale_{uses_};
-  routes::RouteCheck check_{uses_, &routes_, &stale_};
-  catalog::CatalogKeeper catalog_{uses_};
-  partition::ClusterEvents cluster_events_{uses_,     &routes_,   &forwarder_,
-                                           &copies_,  &handover_, &lifecycle_,
-                                           &catalog_, &retained_, &modules_};
   clients::EdgeRouter edge_router_{uses_, &intake_, &dispatcher_, &reader_, &rates_};
   clients::Clients clients_{uses_,         &reader_,       &lifecycle_,  &deliverer_,  &backlogs_,
                             &edge_router_, &edge_permits_, &dismissals_, &will_logins_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};
   clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
-  clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &claims_, &report_};
+  clients::ForcedCloses closes_{uses_,       &access_, &promises_,
+                                &lifecycle_, &claims_, &queues_.report()};
   OwnMail own_mail_{&state_.mail.own,
                     [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
-  Startup startup_{uses_, &enlistment_};
+  Startup startup_{uses_, &routes_.enlistment()};
 };
 
 }  // namespace skein::shard
