@@ -23,8 +23,8 @@ bool BeginsLikeJson(std::string_view text);
 // Replaces each character that is not UTF-8 with U+FFFD.
 std::string WithBadUtf8Replaced(std::string_view text);
 
-// Returns the result of that if `text` is a JSON object or list whose only fault is such
-// characters.
+// Returns valid JSON if `text` is a JSON object or list whose only faults are single characters:
+// those, halves of surrogate pairs, and control characters in texts.
 std::optional<std::string> RepairedJson(std::string_view text);
 
 struct Payload {

@@ -65,6 +65,19 @@ TEST(PayloadTest, ABadCharacterInJsonCostsOnlyItself) {
   EXPECT_FALSE(ElementOf("{\"t\": \xB0}", false).contains("payload"));
 }
 
+TEST(PayloadTest, HalfASurrogatePairOrARawTabInJsonCostsAtMostItself) {
+  const std::pair<std::string, std::string> texts[] = {
+      {R"(a\ud83d)", "a\uFFFD"},
+      {R"(\uDE00\ud83d\ude00\uD83D\u0041)", "\uFFFD\U0001F600\uFFFDA"},
+      {"a\tb\\\"\n\\\\ud83d", "a\tb\"\n\\ud83d"}};
+  for (const auto& [sent, read] : texts) {
+    const nlohmann::json element = ElementOf("{\"t\": 1,\n\t\"u\": \"" + sent + "\"}", true);
+    EXPECT_EQ(element.value("payload", nlohmann::json()), (nlohmann::json{{"t", 1}, {"u", read}}));
+  }
+  for (const char* const broken : {"{\"u\": \"\\ud83", "{\"u\": \"a\\", "{\"u\": \"a,\n\"t\": 1}"})
+    EXPECT_EQ(ElementOf(broken, false)["payload"], broken);
+}
+
 TEST(PayloadTest, BinaryStaysBinary) {
   for (const std::string& payload : {std::string(4, '\0'), std::string("\1\0", 2),
                                      std::string("1\0\7", 3), std::string("\xff\0", 2)}) {
