@@ -52,7 +52,7 @@ struct Pending : Page, FromAllNodes {
               "Queues that were left out, since they are moving to another node.");
   SKEIN_FIELD(
       std::optional<std::string>, other_topic,
-      "Of a message that has the id but was left out, since it may be a reply or another "
+      "Of a message that may be meant but was left out, since it may be a reply or another "
       "tenant's, or is delayed under another topic. Give its topic as `filter` to select it.",
       {.holds = Holds::kTopic});
   SKEIN_FIELD(std::vector<PendingClient>, clients, "In no order.");
