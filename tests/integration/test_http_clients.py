@@ -116,6 +116,17 @@ def test_get_reads_the_retained_value_and_subscribes_to_nothing(caller, device, 
     assert [caller.get(wrong).status for wrong in ("", "%23", "a/+", "a?reply=b", "$share/g/a", "$queue/a")] == [400] * 6
 
 
+def test_a_web_page_cannot_read_an_open_local_listener_under_its_own_name(site, device, name):
+    device.publish(name, b"secret", qos=1, retain=True)
+
+    def status(port, login, host):
+        with Caller(port, login) as caller:
+            caller.send(f"/topics/{name}", b"", method="GET", Host=host)
+            return caller.answer().status
+    assert [status(site.open, None, host) for host in ("page.example", "127.0.0.1.page.example", "localhost:80")] == [403, 403, 200]
+    assert status(site.web, site.root, "broker.example") == 200
+
+
 def test_get_has_only_the_callers_rights(site, caller, device):
     acme, zeta = (basic(*Tenant(site, tenant).login[1:]) for tenant in ("acme", "zeta"))
     for topic in ("state/open", "state/withheld", "other", "tenants/acme/state/open"):

@@ -8,21 +8,10 @@
 #include "broker/access/tenants/tokens.h"
 #include "broker/access/users/directory.h"
 #include "broker/admin/sign_in/token.h"
+#include "broker/net/http_host.h"
 
 namespace skein::admin {
 namespace {
-
-// "[::1]:9883" -> "::1", "localhost:9883" -> "localhost".
-std::string_view HostOf(std::string_view header) {
-  if (header.starts_with('[')) return header.substr(1, header.find(']') - 1);
-  return header.substr(0, header.rfind(':'));
-}
-
-// An address, not a name that begins like one.
-bool IsHere(std::string_view host) {
-  const bool number = host.find_first_not_of("0123456789.") == host.npos;
-  return host == "localhost" || host == "::1" || (number && host.starts_with("127."));
-}
 
 bool KnowsNobody(const GateOptions& options) {
   return options.tokens.empty() && options.certificates.empty() && options.oidc == nullptr;
@@ -67,8 +56,7 @@ absl::StatusOr<Caller> Gate::Admit(const Request& request) const {
   if (users_ != nullptr && tenants::HasTokenForm(bearer)) return ByCatalog(bearer);
   const std::shared_ptr<const GateOptions> options = options_.Get();
   if (began_open_ && KnowsNobody(*options)) {
-    const std::string_view host = HostOf(request.host);
-    if (request.host.empty() || IsHere(host) || host == options->listen_host)
+    if (net::NamesThisMachine(request.host) || net::HostOf(request.host) == options->listen_host)
       return Caller{"local", Role::kAdmin};
     return absl::PermissionDeniedError("the Host of the request is not this machine");
   }

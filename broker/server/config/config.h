@@ -114,6 +114,8 @@ struct Listener {
     return scheme == Scheme::kTls || scheme == Scheme::kWss || scheme == Scheme::kHttps;
   }
   bool http() const { return scheme == Scheme::kHttp || scheme == Scheme::kHttps; }
+  // Returns true if it admits anonymous callers, and only this machine reaches it.
+  bool trusts_local() const;
   bool websocket() const { return scheme == Scheme::kWs || scheme == Scheme::kWss; }
   bool operator==(const Listener&) const = default;
 };

@@ -290,6 +290,10 @@ bool IsLoopback(std::string_view host) {
   return IsIpv4(text) && text.starts_with("127.");
 }
 
+bool Listener::trusts_local() const {
+  return allow_anonymous && IsLoopback(address.host);
+}
+
 std::string FormatUrl(const Listener& listener) {
   return std::string(kSchemes[static_cast<size_t>(listener.scheme)].prefix) +
          FormatAddress(listener.address);

@@ -13,6 +13,7 @@
 #include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/net/http_head.h"
+#include "broker/net/http_host.h"
 
 namespace skein::http {
 namespace {
@@ -62,10 +63,11 @@ struct SingleHeaders {
   std::optional<std::string_view>* Find(std::string_view name) {
     if (net::EqualsIgnoringCase(name, "Content-Type")) return &type;
     if (net::EqualsIgnoringCase(name, "Authorization")) return &authorization;
+    if (net::EqualsIgnoringCase(name, "Host")) return &host;
     return net::EqualsIgnoringCase(name, "Origin") ? &origin : nullptr;
   }
 
-  std::optional<std::string_view> type, authorization, origin;
+  std::optional<std::string_view> type, authorization, host, origin;
 };
 
 std::optional<Response> ReadOtherHeader(std::string_view name, std::string_view value, Head* head) {
@@ -109,6 +111,9 @@ std::optional<Response> ReadHeaders(const net::HttpHead& parts, const ListenerOp
   }
   if (once.origin && (once.origin == "*" || std::ranges::count(options.origins, *once.origin) == 0))
     return Refusal(head->route, 403, "the listener's `origins` does not name this web page");
+  // A page sends no Origin when it reads from its own name.
+  if (head->reads && options.trusts_local && !net::NamesThisMachine(once.host.value_or("")))
+    return Refusal(head->route, 403, "this listener needs no login, so Host must be this machine");
   head->origin = once.origin.value_or("");
   head->content_type = once.type.value_or("");
   head->body = net::HttpBody(parts);

@@ -24,6 +24,7 @@ inline constexpr std::string_view kTopicsPath = "/topics/";
 struct ListenerOptions {
   std::vector<std::string> origins = {};          // web pages that may ask; "*" names none
   std::vector<AddressRange> forwarded_from = {};  // proxies whose X-Forwarded-For counts
+  bool trusts_local = false;                      // see config::Listener
 };
 
 enum class Route : uint8_t { kTopics, kEmqxPublish, kEmqxBulk };

@@ -82,7 +82,7 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
     door.forwarded_from = *ParseRanges(listener.forwarded_from);
   if (listener.http())
     door.http = std::make_shared<const http::ListenerOptions>(
-        http::ListenerOptions{listener.origins, door.forwarded_from});
+        http::ListenerOptions{listener.origins, door.forwarded_from, listener.trusts_local()});
   if (listener.websocket()) {
     net::WebSocketOptions options;
     options.max_message_bytes = listener.max_message_bytes;
