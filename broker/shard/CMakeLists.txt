@@ -8,8 +8,9 @@ skein_library(shard_core UNIT core
     kernel/incident_log.cc kernel/journal.cc kernel/mount.cc kernel/permissions.cc kernel/queue_budgets.cc kernel/queue_reader.cc
     kernel/quota.cc kernel/seats.cc kernel/session_table.cc kernel/will_rules.cc
     acks/ack_tracker.cc acks/dedup_window.cc
-    retained/known_values.cc retained/outdated_topics.cc retained/retained.cc retained/retained_corrections.cc retained/retained_feed.cc
-    retained/retained_quorum.cc retained/retained_replay.cc retained/retained_writer.cc retained/unfinished_publishes.cc
+    retained/known_values.cc retained/missed_writes.cc retained/outdated_topics.cc retained/retained.cc retained/retained_corrections.cc
+    retained/retained_feed.cc retained/retained_quorum.cc retained/retained_replay.cc retained/retained_writer.cc
+    retained/unfinished_publishes.cc
     queues/connector_holds.cc queues/delivery_ends.cc queues/portions.cc queues/qos0_upgrade.cc queues/queue_trimmer.cc
     queues/stored_queues.cc queues/tenant_caps.cc
     groups/backlog_owners.cc groups/job_copies.cc groups/job_window.cc groups/member_chooser.cc groups/paused_groups.cc
@@ -38,7 +39,7 @@ skein_library(shard_core UNIT core
     kernel/client_log.cc kernel/diagnostics.cc kernel/end_cause.cc kernel/heavy_users.cc kernel/tracing.cc
     catalog/catalog_feed.cc catalog/catalog_keeper.cc catalog/catalog_owner.cc catalog/catalog_peers.cc catalog/catalog_proposals.cc
     catalog/catalog_requests.cc catalog/stored_table.cc
-    retained/anti_entropy.cc retained/comparison.cc retained/range_sender.cc retained/retained_range.cc
+    retained/anti_entropy.cc retained/comparison.cc retained/failure_review.cc retained/range_sender.cc retained/retained_range.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc
     queues/drop_report.cc
     groups/borrower.cc groups/job_reader.cc groups/queue_advice.cc groups/queue_followers.cc

@@ -53,6 +53,7 @@ class Core : private Parts {
   groups::EndedSessions& ended_sessions() { return ended_; }
   groups::DeadLetterReplays& dead_letter_replays() { return replays_; }
   groups::JobPurges& job_purges() { return purges_; }
+  const retained::Retained& retained() const { return retained_; }
   streams::Streams& streams() { return streams_; }
   const groups::OrderedQueues& ordered_queues() const { return ordered_queues_; }
   inspect::JobKeepers job_keepers() const { return {owners_, ordered_queues_, ordered_workers_}; }

@@ -40,10 +40,10 @@ bool KnownValues::Reopen(PartitionId partition) {
   const NodeNumber heir = std::exchange(part->heir, kNoNode);
   SetWatermark(partition, part->watermark);
   // The heir may have failed before it could write anything.
-  return heir != kNoNode && !IsHeir(partition, heir);
+  return heir != kNoNode && !WasHandedOver(partition, heir);
 }
 
-bool KnownValues::IsHeir(PartitionId partition, NodeNumber heir) const {
+bool KnownValues::WasHandedOver(PartitionId partition, NodeNumber heir) const {
   return cluster_.clustered() && heir == env_.options.node &&
          cluster_.partition(partition).servings > 0;
 }
@@ -123,7 +123,8 @@ void KnownValues::OnDelivered(const mqtt::Message& message, const DeliveryScope*
 
 void KnownValues::OnReplayed(const mqtt::Message& stored, PartitionId partition) {
   const uint64_t listed = ListedContent(stored.topic(), partition);
-  if (listed != kUnknownContent && listed != ContentOf(stored)) Doubt(stored.topic(), partition);
+  if (listed != kUnknownContent && listed != ContentOf(stored))
+    Invalidate(stored.topic(), partition);
 }
 
 void KnownValues::Put(std::string_view topic, PartitionId partition, uint64_t content) {

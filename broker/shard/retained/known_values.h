@@ -18,7 +18,7 @@
 
 namespace skein::shard::retained {
 
-class KnownValues final : public Module, private Uses<Env, ClusterMap, Partitions, Journal> {
+class KnownValues : private Uses<Env, ClusterMap, Partitions, Journal> {
  public:
   // A watermark is kLagMs old when it is written. By then a value has been delivered or corrected.
   static constexpr TimeMs kLagMs = 10'000;
@@ -41,11 +41,11 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   // One session of the partition gets the stored value, or an earlier message again.
   void OnReplayed(const mqtt::Message& stored, session::PartitionId partition);
   // The partition's sessions may lack the stored value, whatever they were given before.
-  void Doubt(std::string_view topic, session::PartitionId partition) {
+  void Invalidate(std::string_view topic, session::PartitionId partition) {
     Put(topic, partition, kUnknownContent);
   }
   // The sessions may lack the stored value, unless it is the last that they were given.
-  void Suspect(std::string_view topic, session::PartitionId partition) {
+  void MarkPending(std::string_view topic, session::PartitionId partition) {
     Put(topic, partition, ListedContent(topic, partition));
   }
   // Returns true if a watermark may pass the topic's value before it is corrected.
@@ -70,7 +70,8 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   // Returns true if the partition has a watermark, and no owner has handed it to this process.
   // Call it before Reopen().
   bool HasOutlivedItsOwner(session::PartitionId partition) const {
-    return WatermarkOf(partition) != kNever && !IsHeir(partition, parts_.Find(partition)->heir);
+    return WatermarkOf(partition) != kNever &&
+           !WasHandedOver(partition, parts_.Find(partition)->heir);
   }
   // Call when the partition is loaded, or a hand-over has failed. Returns true if it has a
   // watermark, and its last owner has not completed it.
@@ -80,9 +81,8 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   void Pause() { advance_at_ = env_.now + kLagMs; }
   // Call once a second. Returns false if kMostBytes has been reached since the last call.
   bool Beat();
-  void RestoreStoredEntry(session::PartitionId partition,
-                          const session::StoredEntry& stored) override;
-  void OnPartitionLeft(session::PartitionId partition) override;
+  void RestoreStoredEntry(session::PartitionId partition, const session::StoredEntry& stored);
+  void OnPartitionLeft(session::PartitionId partition);
 
  private:
   static constexpr uint64_t kUnknownContent = 0;
@@ -98,8 +98,9 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
     TimeMs listed_at;
   };
 
-  // A process that has never seen the partition served has replaced the one that was its heir.
-  bool IsHeir(session::PartitionId partition, NodeNumber heir) const;
+  // Returns true if this process was the target of the hand-over. If it has never seen the
+  // partition served, it has replaced that process.
+  bool WasHandedOver(session::PartitionId partition, NodeNumber heir) const;
   uint64_t ListedContent(std::string_view topic, session::PartitionId partition) const;
   void Begin(session::PartitionId partition);
   void SetWatermark(session::PartitionId partition, TimeMs watermark);

@@ -1,6 +1,7 @@
 #include "broker/shard/retained/outdated_topics.h"
 
 #include "absl/algorithm/container.h"
+#include "broker/base/check.h"
 
 namespace skein::shard::retained {
 
@@ -14,31 +15,29 @@ void OutdatedTopics::Receivers::Set(const Receivers& these, bool included) {
   these.partitions.ForEach([&](session::PartitionId id) { partitions.Set(id, included); });
 }
 
-bool OutdatedTopics::Entry::IsOwedTo(const session::Session& session,
-                                     Subscription subscription) const {
-  const Sessions::value_type it{session.key.partition, session.token()};
+bool OutdatedTopics::Entry::IsOutdated(const session::Session& session,
+                                       Subscription subscription) const {
+  const auto found = sessions.find(IdOf(session));
+  const Causes causes = found == sessions.end() ? Causes() : found->second;
   // The store does not say who has published its value, which may be the session's own.
   const bool has_older = overtaken.Has(session) || passed.Has(session);
-  const bool crossed = has_older || skipped.Has(session) || resent.contains(it);
+  const bool crossed = has_older || skipped.Has(session) || causes.resent;
   if (crossed && subscription.no_local && session.hid_own_retained) return false;
-  if (has_older || (subscription.qos2 && resent.contains(it))) return true;
+  if (has_older || (subscription.qos2 && causes.resent)) return true;
   if (subscription.given) return false;
-  if (away.contains(it) || doubted.contains(it)) return true;
+  if (causes.away || causes.unconfirmed) return true;
   // A durable session gets a missed publish from its queue or an outbox, unless it has subscribed
   // later or a replay has followed.
   return missed.Has(session) && (subscription.qos0 || !session.recorded() || session.had_replay ||
                                  lost.Has(session) || skipped.Has(session));
 }
 
-bool OutdatedTopics::Entry::IsOwedTo(session::PartitionId partition) const {
-  const auto has_one = [partition](const Sessions& sessions) {
-    const auto first = sessions.lower_bound({partition, 0});
-    return first != sessions.end() && first->first == partition;
-  };
+bool OutdatedTopics::Entry::IsOutdated(session::PartitionId partition) const {
+  const auto first = sessions.lower_bound({partition, 0});
   // The mail that says whether a skipped message has replaced the value may still be under way.
   return missed.partitions.Has(partition) || skipped.partitions.Has(partition) ||
          overtaken.partitions.Has(partition) || passed.partitions.Has(partition) ||
-         has_one(resent) || has_one(away) || has_one(doubted);
+         (first != sessions.end() && first->first.first == partition);
 }
 
 OutdatedTopics::Entry& OutdatedTopics::Postpone(std::string_view topic) {
@@ -54,15 +53,14 @@ void OutdatedTopics::OnMissed(std::string_view topic, const Receivers& subscribe
   if (!lost) return;
   entry.lost.Set(subscribed, true);
   if (known_.IsOld(topic))
-    subscribed.partitions.ForEach([&](session::PartitionId id) { known_.Suspect(topic, id); });
+    subscribed.partitions.ForEach([&](session::PartitionId id) { known_.MarkPending(topic, id); });
 }
 
-void OutdatedTopics::OnOwed(std::string_view topic, session::PartitionId partition) {
-  Entry& entry = Postpone(topic);
-  entry.overtaken.partitions.Remove(partition);
-  entry.missed.partitions.Add(partition);
-  entry.lost.partitions.Add(partition);
-  if (known_.IsOld(topic)) known_.Suspect(topic, partition);
+void OutdatedTopics::OnHandedOver(std::string_view topic, session::PartitionId partition) {
+  Receivers sessions;
+  sessions.partitions.Add(partition);
+  Postpone(topic).overtaken.Set(sessions, false);
+  OnMissed(topic, sessions, /*lost=*/true);
 }
 
 void OutdatedTopics::NoteIfPassed(std::string_view topic, const session::Session& session) {
@@ -71,7 +69,7 @@ void OutdatedTopics::NoteIfPassed(std::string_view topic, const session::Session
       env_.ports.retained->Holds(*found->second.last))
     return;
   OnAway(topic, session);
-  if (session.recorded()) known_.Doubt(topic, session.key.partition);
+  if (session.recorded()) known_.Invalidate(topic, session.key.partition);
 }
 
 bool OutdatedTopics::OnDelivered(const mqtt::MessagePtr& message, const DeliveryScope* scope,
@@ -88,8 +86,12 @@ bool OutdatedTopics::OnDelivered(const mqtt::MessagePtr& message, const Delivery
     entry.passed.Set(std::exchange(entry.overtaken, {}), true);
   }
   entry.passed.Set(receivers, false);
-  std::erase_if(entry.doubted,
-                [&](const auto& each) { return receivers.partitions.Has(each.first); });
+  for (auto each = entry.sessions.begin(); each != entry.sessions.end();) {
+    Causes& causes = each->second;
+    if (receivers.partitions.Has(each->first.first)) causes.unconfirmed = false;
+    each = causes.resent || causes.away || causes.unconfirmed ? std::next(each)
+                                                              : entry.sessions.erase(each);
+  }
   entry.overtaken.Set(receivers, true);
   entry.last = message;
   return true;
@@ -102,12 +104,12 @@ void OutdatedTopics::OnSkipped(std::string_view topic, const DeliveryScope* scop
 void OutdatedTopics::OnResent(const mqtt::Message& message, const session::Session& session) {
   // The store may have yet to learn the value that this message follows.
   if (!IsOvertaken(message)) return known_.OnReplayed(message, session.key.partition);
-  Postpone(message.topic()).resent.emplace(session.key.partition, session.token());
+  Postpone(message.topic()).sessions[IdOf(session)].resent = true;
   const auto takes_qos2 = [this](const auto& subscription) {
     return subscriptions_.options(subscription.second).qos == Qos::kExactlyOnce;
   };
   if (absl::c_any_of(session.subscriptions, takes_qos2))
-    known_.Doubt(message.topic(), session.key.partition);
+    known_.Invalidate(message.topic(), session.key.partition);
 }
 
 bool OutdatedTopics::IsAway(const session::Session& session) const {
@@ -123,12 +125,21 @@ void OutdatedTopics::OnAway(std::string_view topic, const session::Session& sess
   if (!session.connected()) return Park(topic, session);
   if (entries_.size() >= kMostForQos0 && !entries_.contains(topic))
     return WarnOfForgotten("topics that wait for a correction");
-  Repay(topic, session);
+  ListFor(topic, session);
 }
 
-void OutdatedTopics::Repay(std::string_view topic, const session::Session& session) {
-  Postpone(topic).away.emplace(session.key.partition, session.token());
-  if (session.recorded()) known_.Suspect(topic, session.key.partition);
+void OutdatedTopics::ListFor(std::string_view topic, const session::Session& session) {
+  Postpone(topic).sessions[IdOf(session)].away = true;
+  if (session.recorded()) known_.MarkPending(topic, session.key.partition);
+}
+
+std::map<std::string, RecentWrites::Write> OutdatedTopics::WritesSince(TimeMs since) {
+  RecentWrites::Topics topics = env_.ports.progress->recent_writes.Since(since);
+  if (!topics.whole) WarnOfForgotten("recent writes");
+  std::erase_if(topics.last, [this](const auto& each) {
+    return env_.tenants.WasDeleted(each.first, each.second.at);
+  });
+  return std::move(topics.last);
 }
 
 void OutdatedTopics::WarnOfForgotten(std::string_view list) {
@@ -147,9 +158,7 @@ void OutdatedTopics::Park(std::string_view topic, const session::Session& sessio
   const size_t bytes = ParkedBytesOf(topic);
   if (parked_bytes_ + bytes > kMostParkedBytes)
     return WarnOfForgotten("topics of offline subscribers");
-  Parked& parked =
-      parked_.try_emplace({session.key.partition, session.token()}, Parked{env_.now + kAwayMs})
-          .first->second;
+  Parked& parked = parked_.try_emplace(IdOf(session), Parked{env_.now + kAwayMs}).first->second;
   if (parked.topics.contains(topic)) return;
   if (parked.topics.empty() && !session.last_seen.empty())
     parked.disconnected_at = session.last_seen.Unpack().disconnected_at;
@@ -160,7 +169,7 @@ void OutdatedTopics::Park(std::string_view topic, const session::Session& sessio
 }
 
 void OutdatedTopics::OnQueued(std::string_view topic, const session::Session& session) {
-  const auto parked = parked_.find({session.key.partition, session.token()});
+  const auto parked = parked_.find(IdOf(session));
   if (parked == parked_.end() || parked->second.topics.erase(std::string(topic)) == 0) return;
   parked->second.bytes -= ParkedBytesOf(topic);
   parked_bytes_ -= ParkedBytesOf(topic);
@@ -168,33 +177,39 @@ void OutdatedTopics::OnQueued(std::string_view topic, const session::Session& se
 }
 
 void OutdatedTopics::Unpark(const session::Session& session) {
-  const auto parked = parked_.extract({session.key.partition, session.token()});
+  const auto parked = parked_.extract(IdOf(session));
   if (parked.empty()) return;
   parked_bytes_ -= parked.mapped().bytes;
   for (const std::string& topic : parked.mapped().topics)
-    Repay(topic, session);
+    ListFor(topic, session);
 }
 
 void OutdatedTopics::ListParkedOf(const session::Session& session) {
-  const auto parked = parked_.find({session.key.partition, session.token()});
+  const auto parked = parked_.find(IdOf(session));
   if (parked == parked_.end()) return;
   for (const std::string& topic : parked->second.topics)
-    known_.Suspect(topic, session.key.partition);
+    known_.MarkPending(topic, session.key.partition);
 }
 
 void OutdatedTopics::ListIfEarlier(std::string_view topic, session::PartitionId partition,
                                    const Parked& parked) {
   if (env_.ports.retained->WrittenAt(topic) + kQuietMs < parked.disconnected_at)
-    known_.Doubt(topic, partition);
+    known_.Invalidate(topic, partition);
+}
+
+template <class Visit>
+void OutdatedTopics::ForEachParked(session::PartitionId partition, Visit visit) const {
+  for (auto each = parked_.lower_bound({partition, 0});
+       each != parked_.end() && each->first.first == partition; ++each)
+    visit(each->second);
 }
 
 void OutdatedTopics::OnGivenOnce(std::string_view topic, const PartitionSet& partitions) {
   if (!stopping_) return;
   partitions.ForEach([&](session::PartitionId partition) {
-    for (auto each = parked_.lower_bound({partition, 0});
-         each != parked_.end() && each->first.first == partition; ++each) {
-      if (each->second.topics.contains(topic)) ListIfEarlier(topic, partition, each->second);
-    }
+    ForEachParked(partition, [&](const Parked& parked) {
+      if (parked.topics.contains(topic)) ListIfEarlier(topic, partition, parked);
+    });
   });
 }
 
@@ -208,6 +223,7 @@ void OutdatedTopics::BeginStop() {
 
 void OutdatedTopics::Sweep() {
   constexpr TimeMs kSweepMs = 60'000;
+  if (parked_.empty() || env_.now < sweep_at_) return;
   sweep_at_ = env_.now + kSweepMs;
   std::erase_if(parked_, [this](const auto& each) {
     const bool over = each.second.until <= env_.now;
@@ -216,16 +232,13 @@ void OutdatedTopics::Sweep() {
   });
 }
 
-void OutdatedTopics::OnNodeLost(const session::Session& session) {
+void OutdatedTopics::OnDisconnected(const session::Session& session, bool orderly) {
   if (session.subscriptions.empty()) return;
-  cut_off_.try_emplace({session.key.partition, session.token()},
-                       Gap{session.last_seen.Unpack().connected_at - kQuietMs, true});
-}
-
-void OutdatedTopics::OnConnectionLost(const session::Session& session) {
-  if (!cluster_.clustered() || session.subscriptions.empty() || IsAway(session)) return;
-  lost_connections_.push_back(
-      {{session.key.partition, session.token()}, session.connected_at, env_.now});
+  if (session.last_seen.EndedBy(session::kNodeLost, env_.now)) {
+    NoteGap({IdOf(session), session.last_seen.Unpack().connected_at, env_.now});
+  } else if (!orderly && cluster_.clustered() && !IsAway(session)) {
+    lost_connections_.push_back({IdOf(session), session.connected_at, env_.now});
+  }
 }
 
 void OutdatedTopics::ReviewLostConnections(bool failed) {
@@ -236,22 +249,20 @@ void OutdatedTopics::ReviewLostConnections(bool failed) {
     if (lost.ended_at + RecentWrites::kRecentMs < env_.now) continue;
     if (!reviews) return;
     review_lost_from_ = env_.now + kPauseMs;
-    cut_off_.try_emplace(lost.session, Gap{lost.connected_at - kQuietMs, true});
+    NoteGap(lost);
   }
 }
 
-void OutdatedTopics::ReviewLostConnectionsOf(session::PartitionId partition, bool failed) {
-  if (!failed) return;
+void OutdatedTopics::ReviewLostConnectionsOf(session::PartitionId partition) {
   for (const LostConnection& lost : lost_connections_) {
-    if (lost.session.first == partition)
-      cut_off_.try_emplace(lost.session, Gap{lost.connected_at - kQuietMs, true});
+    if (lost.session.first == partition) NoteGap(lost);
   }
 }
 
 void OutdatedTopics::OnListLost(const session::Session& session, bool planned) {
   if (session.subscriptions.empty()) return;
   if (session.connected()) {
-    cut_off_.try_emplace({session.key.partition, session.token()}, Gap{0, true, planned});
+    cut_off_.try_emplace(IdOf(session), Gap{0, true, planned});
     return;
   }
   if (!IsAway(session)) return;
@@ -259,21 +270,37 @@ void OutdatedTopics::OnListLost(const session::Session& session, bool planned) {
   const bool in_order = planned && seen.reason != session::kNodeLost;
   const TimeMs unnoticed = in_order ? 0 : RecentWrites::kRecentMs;
   const TimeMs since = std::max(seen.connected_at, seen.disconnected_at - unnoticed) - kQuietMs;
-  cut_off_.try_emplace({session.key.partition, session.token()}, Gap{since, false, in_order});
+  cut_off_.try_emplace(IdOf(session), Gap{since, false, in_order});
 }
 
-std::set<std::string> OutdatedTopics::ListOwedTo(session::PartitionId partition) const {
+std::set<std::string> OutdatedTopics::TopicsOf(session::PartitionId partition) const {
   std::set<std::string> topics;
-  for (auto each = parked_.lower_bound({partition, 0});
-       each != parked_.end() && each->first.first == partition; ++each)
-    topics.insert(each->second.topics.begin(), each->second.topics.end());
+  ForEachParked(partition, [&topics](const Parked& parked) {
+    topics.insert(parked.topics.begin(), parked.topics.end());
+  });
   for (const auto& [topic, entry] : entries_) {
-    if (!entry.IsOwedTo(partition)) continue;
+    if (!entry.IsOutdated(partition)) continue;
     Entry reviewed = entry;
     if (reviewed.last) ReviewLast(&reviewed);
-    if (reviewed.IsOwedTo(partition)) topics.insert(topic);
+    if (reviewed.IsOutdated(partition)) topics.insert(topic);
   }
   return topics;
+}
+
+bool OutdatedTopics::Has(std::string_view topic, const session::Session& session) const {
+  const auto parked = parked_.find(IdOf(session));
+  const auto is_own = [&](const LostConnection& lost) { return lost.session == IdOf(session); };
+  return entries_.contains(topic) || cut_off_.contains(IdOf(session)) ||
+         absl::c_any_of(lost_connections_, is_own) ||
+         (parked != parked_.end() && parked->second.topics.contains(topic));
+}
+
+void OutdatedTopics::CheckEverything(bool is_reading) const {
+  SKEIN_CHECK(order_.size() + (is_reading ? 1 : 0) == entries_.size()) << "a topic is never due";
+  size_t bytes = 0;
+  for (const auto& [session, parked] : parked_)
+    bytes += parked.bytes;
+  SKEIN_CHECK(bytes == parked_bytes_);
 }
 
 const std::string* OutdatedTopics::TakeDue() {
@@ -286,7 +313,7 @@ const std::string* OutdatedTopics::TakeDue() {
   }
   if (entry.last) ReviewLast(&entry);
   if (!entry.missed.empty() || !entry.overtaken.empty() || !entry.passed.empty() ||
-      !entry.resent.empty() || !entry.away.empty() || !entry.doubted.empty())
+      !entry.sessions.empty())
     return &next->first;
   entries_.erase(next);
   return nullptr;

@@ -19,6 +19,14 @@
 
 namespace skein::shard::retained {
 
+template <class Visit>
+void ForEachSubscriber(const routing::SubscriptionTable::Matches& matches, Visit visit) {
+  for (const routing::Subscribers* const subscribers : matches.plain) {
+    for (const routing::Subscriber& subscriber : *subscribers)
+      visit(subscriber);
+  }
+}
+
 class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, SubscriptionTable> {
  public:
   static constexpr TimeMs kQuietMs = 1'000;
@@ -41,16 +49,20 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
     }
     void Set(const Receivers& these, bool included);
   };
-  using Sessions = std::set<std::pair<session::PartitionId, uint64_t>>;  // with their tokens
+  using SessionId = std::pair<session::PartitionId, uint64_t>;  // with its token
+  // Why one session may lack the stored value.
+  struct Causes {
+    bool resent = false;       // it was sent an outdated QoS 1 message again
+    bool away = false;         // it has missed QoS 0, or a replay has passed Entry::last
+    bool unconfirmed = false;  // a failed node may have had it, and no message has come since
+  };
   struct Entry {
     Receivers missed;     // the publish of the stored value may not have been for them
     Receivers lost;       // of those: no queue and no outbox has that publish for them
     Receivers overtaken;  // they got `last`, which may not be the stored value
     Receivers passed;   // they got an earlier `last` that was not the stored value, and none since
     Receivers skipped;  // a repeated publish was not for them, since they have had it
-    Sessions resent;    // they were sent an outdated QoS 1 message again
-    Sessions away;      // they have missed QoS 0, or a replay has passed `last`
-    Sessions doubted;   // a failed node may have had it for them, and no message has come since
+    std::map<SessionId, Causes> sessions;
     mqtt::MessagePtr last;  // null: `overtaken` is empty
     TimeMs due_at = 0;
 
@@ -61,8 +73,8 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
       bool qos2 = false;   // it may have got the value with QoS 2
       bool given = false;  // its queue has had the value, see KnownValues::Has()
     };
-    bool IsOwedTo(const session::Session& session, Subscription subscription) const;
-    bool IsOwedTo(session::PartitionId partition) const;
+    bool IsOutdated(const session::Session& session, Subscription subscription) const;
+    bool IsOutdated(session::PartitionId partition) const;
   };
 
   OutdatedTopics(Uses uses, KnownValues* known) : Uses(uses), known_(*known) {}
@@ -75,7 +87,7 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   // Later subscribers get the new value from their replay.
   void OnMissed(std::string_view topic, const Receivers& subscribed, bool lost);
   // The same for a partition that has come here since: no earlier delivery was for its sessions.
-  void OnOwed(std::string_view topic, session::PartitionId partition);
+  void OnHandedOver(std::string_view topic, session::PartitionId partition);
   // A replay sends the stored value, which a delivered message may be about to replace.
   void OnReplayed(const mqtt::Message& stored, const session::Session& session) {
     if (!entries_.empty()) NoteIfPassed(stored.topic(), session);
@@ -103,8 +115,8 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   void OnQueued(std::string_view topic, const session::Session& session);
   bool has_parked() const { return !parked_.empty(); }
   // A node has failed before the session has had the stored value for certain.
-  void OnDoubted(std::string_view topic, const session::Session& session) {
-    Postpone(topic).doubted.emplace(session.key.partition, session.token());
+  void OnUnconfirmed(std::string_view topic, const session::Session& session) {
+    Postpone(topic).sessions[IdOf(session)].unconfirmed = true;
   }
   // The session's client waits for its CONNACK, which a failure may prevent.
   void OnReturning(const session::Session& session) {
@@ -114,35 +126,39 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   void OnBack(const session::Session& session) {
     if (!parked_.empty()) Unpark(session);
   }
-  // Forgets the topics of clients that have stayed away. Call it from sweep_at() on.
+  // Forgets the topics of clients that have stayed away. Call it once a second.
   void Sweep();
-  TimeMs sweep_at() const { return parked_.empty() ? kNever : sweep_at_; }
-  // The durable session's connection has ended with a node, which may have had QoS 0 for it.
-  void OnNodeLost(const session::Session& session);
-  // Its connection has ended for another reason, which a failure that is noticed later may have
-  // caused. For example, its client has left a dead edge.
-  void OnConnectionLost(const session::Session& session);
+  // The durable session's connection has ended, so a failed node may have had QoS 0 for it. The
+  // failure may be noticed only later, for example if the client has left a dead edge.
+  void OnDisconnected(const session::Session& session, bool orderly);
   // Call once a second. failed: a link has ended unplanned in the last RecentWrites::kRecentMs.
   void ReviewLostConnections(bool failed);
-  // The same at once, for a partition that is leaving.
-  void ReviewLostConnectionsOf(session::PartitionId partition, bool failed);
+  // The same after such a failure, at once, for a partition that is leaving.
+  void ReviewLostConnectionsOf(session::PartitionId partition);
   // What the session had missed was listed by a process that has ended, or in lost mail.
   // planned: that process has stopped as planned, so nothing was under way.
   void OnListLost(const session::Session& session, bool planned);
-  // Those sessions. RetainedCorrections takes them.
+  // Those sessions. FailureReview takes them.
   struct Gap {
     TimeMs since = 0;
     bool only_recent = false;  // it has had what came well before the failure
     bool planned = false;
   };
-  using CutOff = std::map<Sessions::value_type, Gap>;
+  using CutOff = std::map<SessionId, Gap>;
   CutOff& cut_off() { return cut_off_; }
 
+  // Returns the last write of each topic since that time, except those of deleted tenants.
+  std::map<std::string, RecentWrites::Write> WritesSince(TimeMs since);
   // A bound is reached, so a subscriber can keep an outdated value.
   void WarnOfForgotten(std::string_view list);
 
   // Returns the topics that the partition's sessions would be corrected for, if all were due now.
-  std::set<std::string> ListOwedTo(session::PartitionId partition) const;
+  std::set<std::string> TopicsOf(session::PartitionId partition) const;
+
+  // Returns true if the topic is listed, or waits for the session's return or review.
+  bool Has(std::string_view topic, const session::Session& session) const;
+  // is_reading: a topic from TakeDue() awaits Finish().
+  void CheckEverything(bool is_reading) const;
 
   // The list ends with the process, so from now on each topic is due at once.
   void BeginStop();
@@ -159,6 +175,9 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
  private:
   using Entries = std::map<std::string, Entry, std::less<>>;
 
+  static SessionId IdOf(const session::Session& session) {
+    return {session.key.partition, session.token()};
+  }
   static size_t ParkedBytesOf(std::string_view topic);
 
   // The topics that an offline session has missed. They cost no work until its client is back.
@@ -170,19 +189,24 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   };
 
   struct LostConnection {
-    Sessions::value_type session;
+    SessionId session;
     TimeMs connected_at = 0;
     TimeMs ended_at = 0;
   };
 
   Entry& Postpone(std::string_view topic);
+  template <class Visit>
+  void ForEachParked(session::PartitionId partition, Visit visit) const;
   void Park(std::string_view topic, const session::Session& session);
   void Unpark(const session::Session& session);
+  void NoteGap(const LostConnection& lost) {
+    cut_off_.try_emplace(lost.session, Gap{lost.connected_at - kQuietMs, true});
+  }
   void ListParkedOf(const session::Session& session);
   // The next process finds only the writes that have followed the end of the connection.
   void ListIfEarlier(std::string_view topic, session::PartitionId partition, const Parked& parked);
   // For a session that is back. The log names the topic, since the correction can be lost, too.
-  void Repay(std::string_view topic, const session::Session& session);
+  void ListFor(std::string_view topic, const session::Session& session);
   void NoteIfPassed(std::string_view topic, const session::Session& session);
   void ReviewLast(Entry* entry) const;
   bool IsDue(const Entry& entry) const { return stopping_ || env_.now >= entry.due_at; }
@@ -193,7 +217,7 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   CutOff cut_off_;
   std::deque<LostConnection> lost_connections_;  // by ended_at
   TimeMs review_lost_from_ = 0;
-  std::map<Sessions::value_type, Parked> parked_;
+  std::map<SessionId, Parked> parked_;
   size_t parked_bytes_ = 0;
   TimeMs sweep_at_ = 0;
   TimeMs warn_from_ = 0;

@@ -4,8 +4,8 @@ namespace skein::shard::retained {
 
 TimeMs Retained::OnPublish(const Publish& publish, PublicationId* number) {
   // Each will counts as repeated, though few are.
-  if (cluster_.has_others())
-    feed_.ReportIfReplacing(publish.message, publish.dedup, /*to_all_owners=*/!publish.is_will);
+  corrections_.missed().OnRetaining(publish.message, publish.dedup,
+                                    /*from_client=*/!publish.is_will);
   const mqtt::MessagePtr stored = Write(publish);
   if (!stored) return 0;
   if (publish.gate != nullptr && cluster_.partners().empty()) {
@@ -15,8 +15,8 @@ TimeMs Retained::OnPublish(const Publish& publish, PublicationId* number) {
     quorum_.Await(*number, publish.will_partition);
   }
   feed_.NotePublished(*stored);
-  if (cluster_.has_others()) feed_.ReportIfRaced(stored);
-  feed_.NoteSkipped(stored->topic(), publish.skipped);
+  corrections_.missed().OnRetained(stored);
+  corrections_.missed().TellOwners(stored->topic(), publish.skipped);
   return stored->received_at();
 }
 
@@ -30,8 +30,8 @@ mqtt::MessagePtr Retained::Write(const Publish& publish) {
 session::Lsn Retained::OnForwarded(ShardAddress from, const ForwardedPublish& part,
                                    const PartitionSet& unserved) {
   const session::Lsn lsn = part.retained_at == 0 ? session::kNoLsn : feed_.RetainFrom(from, part);
-  unfinished_.OnArrived(*part.message, part.scope);
-  if (part.token == kNoToken) feed_.NoteSkipped(part.message->topic(), unserved);
+  corrections_.unfinished().OnArrived(*part.message, part.scope);
+  if (part.token == kNoToken) corrections_.missed().TellOwners(part.message->topic(), unserved);
   return lsn;
 }
 
@@ -48,15 +48,9 @@ void Retained::StoreWill(const mqtt::MessagePtr& will) {
   feed_.Announce(will);
 }
 
-void Retained::OnDisconnected(const session::Session& session, bool orderly) {
-  if (session.last_seen.EndedBy(session::kNodeLost, env_.now)) outdated_.OnNodeLost(session);
-  if (!orderly) outdated_.OnConnectionLost(session);
-}
-
 void Retained::Beat() {
   feed_.Sweep();
   corrections_.Beat();
-  unfinished_.Beat();
 }
 
 void Retained::BeginStop() {
@@ -65,7 +59,7 @@ void Retained::BeginStop() {
 }
 
 void Retained::OnRecovered() {
-  corrections_.OnRecovered();
+  corrections_.failures().OnRecovered();
   anti_entropy_.OnRecovered();
 }
 
@@ -76,15 +70,10 @@ void Retained::OnPeerUp(NodeNumber peer) {
 }
 
 void Retained::OnPeerDown(NodeNumber peer) {
-  corrections_.OnPeerDown(peer);
+  corrections_.failures().OnPeerDown(peer);
   feed_.OnPeerDown(peer);
   anti_entropy_.OnPeerDown(peer);
   quorum_.OnPeerDown(peer);
-}
-
-void Retained::OnPartitionLeft(session::PartitionId partition) {
-  feed_.OnPartitionLeft(partition);
-  known_.OnPartitionLeft(partition);
 }
 
 }  // namespace skein::shard::retained

@@ -18,15 +18,12 @@
 #include "broker/shard/acks/doubtful_acks.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/retained/anti_entropy.h"
-#include "broker/shard/retained/known_values.h"
-#include "broker/shard/retained/outdated_topics.h"
 #include "broker/shard/retained/outlet.h"
 #include "broker/shard/retained/retained_corrections.h"
 #include "broker/shard/retained/retained_feed.h"
 #include "broker/shard/retained/retained_quorum.h"
 #include "broker/shard/retained/retained_replay.h"
 #include "broker/shard/retained/retained_writer.h"
-#include "broker/shard/retained/unfinished_publishes.h"
 
 namespace skein::shard::retained {
 
@@ -38,14 +35,11 @@ class Retained final : public Module,
       : Uses(uses),
         tracker_(*tracker),
         writer_(uses),
-        known_(uses),
-        outdated_(uses, &known_),
-        unfinished_(uses, &outdated_, &known_),
-        corrections_(uses, &outdated_, &known_, &unfinished_),
-        feed_(uses, &outdated_),
+        corrections_(uses),
+        feed_(uses, &corrections_.missed()),
         quorum_(uses, tracker, doubtful, &feed_),
         anti_entropy_(uses),
-        replay_(uses, &outdated_) {}
+        replay_(uses, &corrections_.outdated()) {}
 
   // --- writes
 
@@ -86,15 +80,16 @@ class Retained final : public Module,
   }
   // The session's queue or connection has not taken the message.
   void OnDropped(const mqtt::Message& message, const session::Session& session) {
-    if (outdated_.IsAway(session)) outdated_.OnAway(message.topic(), session);
+    if (corrections_.outdated().IsAway(session))
+      corrections_.outdated().OnAway(message.topic(), session);
   }
   // A QoS 1 message is sent again after a reconnect.
   void OnResent(const mqtt::Message& message, const session::Session& session) {
-    outdated_.OnResent(message, session);
+    corrections_.outdated().OnResent(message, session);
   }
   // The shard stops while the message waits for these partitions.
   void OnStranded(const mqtt::Message& message, const PartitionSet& partitions) {
-    feed_.NoteSkipped(message.topic(), partitions);
+    corrections_.missed().TellOwners(message.topic(), partitions);
   }
   // Sends this turn's corrections and replays. Returns true if more can be sent at once.
   bool Send(Outlet* outlet) {
@@ -106,31 +101,45 @@ class Retained final : public Module,
 
   RetainedReplay& replay() { return replay_; }
   void OnSubscribed(const session::Session& session, routing::SubscriptionHandle handle) {
-    known_.OnSubscribed(session);
-    unfinished_.OnSubscribed(session, handle);
+    corrections_.known().OnSubscribed(session);
+    corrections_.unfinished().OnSubscribed(session, handle);
   }
   // The same for a subscription that is loaded, or that the broker makes.
-  void OnSubscriptionRestored(const session::Session& session) { known_.OnSubscribed(session); }
+  void OnSubscriptionRestored(const session::Session& session) {
+    corrections_.known().OnSubscribed(session);
+  }
   // The session has a new connection, whose CONNACK may have to wait.
-  void OnAttached(const session::Session& session) { outdated_.OnReturning(session); }
+  void OnAttached(const session::Session& session) { corrections_.outdated().OnReturning(session); }
   // The session's client has its CONNACK.
   void OnResumed(const session::Session& session) {
-    outdated_.OnBack(session);
+    corrections_.outdated().OnBack(session);
     replay_.OnResumed(session);
   }
   // A durable session's connection has ended. orderly: by its client's DISCONNECT.
-  void OnDisconnected(const session::Session& session, bool orderly);
+  void OnDisconnected(const session::Session& session, bool orderly) {
+    corrections_.outdated().OnDisconnected(session, orderly);
+  }
+  // Returns true if a replay or a correction may still bring the session the topic's stored value.
+  bool MaySend(std::string_view topic, const session::Session& session) const {
+    return replay_.IsReplaying(session) || corrections_.IsPending(topic, session);
+  }
 
   // --- partitions and the node
 
   // The partition is not served any more. If the hand-over fails, call OnHandOverFailed().
-  void OnHandOver(session::PartitionId partition, NodeNumber heir) {
-    corrections_.HandOver(partition, heir);
+  void OnHandOver(session::PartitionId partition, NodeNumber target) {
+    corrections_.failures().HandOver(partition, target);
   }
-  void OnHandOverFailed(session::PartitionId partition) { corrections_.Resume(partition); }
+  void OnHandOverFailed(session::PartitionId partition) {
+    corrections_.failures().Resume(partition);
+  }
   // Call these before ClusterMap hears that the owner has been replaced, or is unreachable.
-  void OnOwnerLost(session::PartitionId partition) { corrections_.OnOwnerLost(partition); }
-  void OnOwnerUnlinked(session::PartitionId partition) { corrections_.OnOwnerUnlinked(partition); }
+  void OnOwnerLost(session::PartitionId partition) {
+    corrections_.failures().OnOwnerLost(partition);
+  }
+  void OnOwnerUnlinked(session::PartitionId partition) {
+    corrections_.failures().OnOwnerUnlinked(partition);
+  }
   // Call once a second.
   void Beat();
   void BeginLeave() { quorum_.BeginLeave(); }
@@ -141,6 +150,7 @@ class Retained final : public Module,
 
   bool OnTurn() override {
     feed_.OnTurn();
+    corrections_.missed().OnTurn();
     return anti_entropy_.OnTurn();
   }
   bool OnDurable(session::Lsn durable) override {
@@ -150,26 +160,32 @@ class Retained final : public Module,
   TimeMs NextWake() const override {
     return std::min({corrections_.NextWake(), feed_.NextWake(), anti_entropy_.NextWake()});
   }
-  void OnStart() override { corrections_.OnStart(); }
+  void OnStart() override { corrections_.failures().OnStart(); }
   void OnRecovered() override;
   void OnPeerUp(NodeNumber peer) override;
   void OnPeerDown(NodeNumber peer) override;
   void RestoreStoredEntry(session::PartitionId partition,
                           const session::StoredEntry& stored) override {
-    known_.RestoreStoredEntry(partition, stored);
+    corrections_.known().RestoreStoredEntry(partition, stored);
   }
   void OnPartitionLoaded(session::PartitionId partition) override {
-    corrections_.OnPartitionLoaded(partition);
+    corrections_.failures().OnPartitionLoaded(partition);
   }
   bool DelaysHandover(session::PartitionId partition) override {
-    return corrections_.DelaysHandover(partition) || anti_entropy_.DelaysHandover(partition);
+    return corrections_.failures().AwaitsReview(partition) ||
+           anti_entropy_.DelaysHandover(partition);
   }
-  void OnPartitionLeft(session::PartitionId partition) override;
+  void OnPartitionLeft(session::PartitionId partition) override {
+    corrections_.OnPartitionLeft(partition);
+  }
+  void CheckEverything() const override { corrections_.CheckEverything(); }
 
   void OnMail(ShardAddress from, const RetainedChange& mail) { feed_.OnMail(from, mail); }
   void OnMail(ShardAddress from, const RetainedSync& mail) { feed_.OnMail(from, mail); }
   void OnMail(ShardAddress from, const RetainedSynced& mail) { quorum_.OnMail(from, mail); }
-  void OnMail(ShardAddress from, RetainedOwed mail) { corrections_.OnMail(from, std::move(mail)); }
+  void OnMail(ShardAddress /*from*/, RetainedOwed mail) {
+    corrections_.failures().OnMail(std::move(mail));
+  }
   void OnMail(ShardAddress from, const RetainedDigestMail& mail) {
     anti_entropy_.OnMail(from, mail);
   }
@@ -182,9 +198,6 @@ class Retained final : public Module,
 
   publish::AckTracker& tracker_;
   RetainedWriter writer_;
-  KnownValues known_;
-  OutdatedTopics outdated_;
-  UnfinishedPublishes unfinished_;
   RetainedCorrections corrections_;
   RetainedFeed feed_;
   RetainedQuorum quorum_;

@@ -11,12 +11,12 @@ bool RetainedFeed::IsLate(const mqtt::Message& message) const {
 }
 
 void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
-  if (from.node() == env_.options.node) return NoteMissed(*change.message, change.repair);
+  if (from.node() == env_.options.node) return missed_.OnMail(change);
   if (SysTopics::Holds(change.message->topic()) && change.message->from_broker()) {
     if (env_.ports.sys != nullptr) env_.ports.sys->Set(change.message, env_.now);
     return;
   }
-  if (change.announced && change.repair) ReportToSubscribers(change.message, /*lost=*/true);
+  if (change.announced && change.repair) missed_.OnWithheld(change.message);
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
   if (!Merge(change.message, change.repair)) return;
   journal_.AppendRetained(change.message);
@@ -27,107 +27,7 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   } else if (age <= OutdatedTopics::kAwayMs) {  // an offline subscriber may have missed it
     recent.AddIfRoom(*change.message, {.published = !change.announced});
   }
-  if (missed) ReportToSubscribers(change.message, IsLost(*change.message));
-}
-
-void RetainedFeed::ReportToSubscribers(const mqtt::MessagePtr& message, bool lost) {
-  ReportMissed(message, lost);
-  ReportToNextOwners(message->topic(), [](session::PartitionId) { return false; });
-}
-
-void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup,
-                                     bool to_all_owners) {
-  if (!dedup.repeated || env_.ports.retained->Holds(*message)) return;
-  ReportMissed(message, /*lost=*/false);
-  // An owner may have delivered the replaced value, though a failed link has kept it from its
-  // store.
-  const bool is_once = message->qos() == Qos::kExactlyOnce;
-  ReportToNextOwners(message->topic(), [&](session::PartitionId partition) {
-    return to_all_owners || (is_once && HasLinkJustFailed(cluster_.OwnerShard(partition).node()));
-  });
-}
-
-bool RetainedFeed::HasLinkJustFailed(NodeNumber peer) const {
-  const auto failed = link_failed_at_.find(peer);
-  return failed != link_failed_at_.end() && failed->second + RecentWrites::kRecentMs >= env_.now;
-}
-
-// Between two owners, no node takes a partition for its own.
-void RetainedFeed::ReportToNextOwners(
-    std::string_view topic, absl::FunctionRef<bool(session::PartitionId)> also_if_served) {
-  if (env_.ports.placement == nullptr) return;
-  PartitionSet told;
-  for (const routing::Destination to : matches_.destinations) {
-    if (!ClusterMap::IsPartition(to)) continue;
-    const session::PartitionId partition = ClusterMap::PartitionOf(to);
-    if (also_if_served(partition) || !cluster_.IsSaidToBeServed(partition)) told.Add(partition);
-  }
-  NoteSkipped(topic, told);
-}
-
-void RetainedFeed::ReportMissed(const mqtt::MessagePtr& message, bool lost) {
-  env_.Routes()->Match(message->topic(), &matches_);
-  std::set<ShardAddress> shards;
-  const bool may_have_left =
-      lost && message->received_at() + RecentWrites::kRecentMs >= started_at_;
-  for (const routing::Destination to : matches_.destinations) {
-    shards.insert(cluster_.ShardOf(to));
-    if (may_have_left && ClusterMap::IsPartition(to))
-      shards.insert(cluster_.ShardAt(env_.options.node, ClusterMap::PartitionOf(to)));
-  }
-  for (const ShardAddress shard : shards) {
-    if (shard && shard.node() == env_.options.node)
-      mail_.Post(shard, RetainedChange{message, /*repair=*/lost});
-  }
-}
-
-void RetainedFeed::NoteMissed(const mqtt::Message& message, bool lost) {
-  const std::string_view topic = message.topic();
-  env_.Routes()->Match(topic, &matches_);
-  OutdatedTopics::Receivers subscribed;
-  // A partition that is leaving, or has left, has already told its next owner what it is owed.
-  PartitionSet moving;
-  for (const routing::Destination to : matches_.destinations) {
-    if (cluster_.ShardOf(to) != cluster_.self()) {
-      if (!lost || !ClusterMap::IsPartition(to)) continue;
-      const auto left = left_at_.find(ClusterMap::PartitionOf(to));
-      if (left != left_at_.end() && left->second >= message.received_at()) moving.Add(left->first);
-    } else if (ClusterMap::IsPartition(to)) {
-      subscribed.partitions.Add(ClusterMap::PartitionOf(to));
-    } else {
-      subscribed.transient = true;
-      // On a single node, this route is that of durable sessions, too.
-      if (!cluster_.clustered()) subscribed.partitions = PartitionSet::All();
-    }
-  }
-  if (!subscribed.empty()) outdated_.OnMissed(topic, subscribed, lost);
-  subscribed.partitions.ForEach([&](session::PartitionId partition) {
-    if (env_.ports.placement != nullptr && !cluster_.IsServedHere(partition)) moving.Add(partition);
-  });
-  NoteSkipped(topic, moving);
-}
-
-void RetainedFeed::NoteSkipped(std::string_view topic, const PartitionSet& partitions) {
-  partitions.ForEach([&](session::PartitionId partition) {
-    if (skipped_.size() >= OutdatedTopics::kMostForQos0)
-      return outdated_.WarnOfForgotten("topics of partitions that are not served");
-    skipped_.emplace(partition, topic);
-    seen_version_ = 0;
-  });
-}
-
-void RetainedFeed::ReportSkipped() {
-  if (std::exchange(seen_version_, cluster_.version()) == cluster_.version()) return;
-  for (auto next = skipped_.begin(); next != skipped_.end();) {
-    const session::PartitionId partition = next->first;
-    // A node that stops cannot wait until the owner serves.
-    if (cluster_.IsServed(partition) || (stopping_ && cluster_.IsOwnerUp(partition))) {
-      mail_.Post(cluster_.OwnerShard(partition), RetainedOwed{partition, next->second});
-      next = skipped_.erase(next);
-    } else {
-      next = skipped_.lower_bound({static_cast<session::PartitionId>(partition + 1), {}});
-    }
-  }
+  if (missed) missed_.OnLearnt(change.message);
 }
 
 // Another shard may have merged this message or a newer one, and not have synced it yet. So the
@@ -139,7 +39,7 @@ session::Lsn RetainedFeed::Retain(const mqtt::MessagePtr& stamped) {
 
 session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish& publish) {
   const uint64_t refusals = refusals_;
-  ReportIfReplacing(publish.message, publish.dedup);
+  missed_.OnRetaining(publish.message, publish.dedup, /*from_client=*/false);
   const mqtt::MessagePtr stamped = publish.message->ReceivedAt(publish.retained_at);
   const bool asks_for_syncs = cluster_.other(from).retained_syncs;
   session::Lsn lsn = session::kNoLsn;
@@ -155,7 +55,7 @@ session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish&
     NotePublished(*stamped, {.peer = from.node(),
                              .fingerprint = RecentWrites::FingerprintOf(*publish.message)});
   }
-  if (cluster_.IsPartnerOf(from)) ReportIfRaced(publish.message);
+  if (cluster_.IsPartnerOf(from)) missed_.OnRetained(publish.message);
   return asks_for_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;
 }
 
@@ -200,7 +100,6 @@ void RetainedFeed::Sweep() {
 
 void RetainedFeed::OnPeerDown(NodeNumber peer) {
   links_changed_at_ = env_.now;
-  if (!cluster_.HasStoppedAsPlanned(peer)) link_failed_at_[peer] = env_.now;
   std::erase_if(syncs_, [peer](const Sync& sync) { return sync.asker.node() == peer; });
 }
 

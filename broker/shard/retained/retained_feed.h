@@ -9,21 +9,17 @@
 
 #include <algorithm>
 #include <deque>
-#include <map>
 #include <set>
-#include <string>
-#include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "broker/shard/kernel/services.h"
-#include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/missed_writes.h"
 
 namespace skein::shard::retained {
 
 class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
  public:
-  RetainedFeed(Uses uses, OutdatedTopics* outdated) : Uses(uses), outdated_(*outdated) {
+  RetainedFeed(Uses uses, MissedWrites* missed) : Uses(uses), missed_(*missed) {
     if (cluster_.clustered()) env_.ports.retained->RememberExpired();
   }
 
@@ -34,7 +30,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   // Call after Announce() if the message will not be published after all.
   void AnnounceAsMissed(const mqtt::MessagePtr& message) {
-    ReportToSubscribers(message, /*lost=*/true);
+    missed_.OnWithheld(message);
     mail_.PostToPeers(RetainedChange{.message = message, .repair = true, .announced = true});
   }
   // Retains the message as written at its received_at(). Returns the number of the record that has
@@ -44,24 +40,13 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   // the peer then asks for a sync, the record waits up to kGatherMs for others.
   static constexpr TimeMs kGatherMs = 100;
   session::Lsn RetainFrom(ShardAddress from, const ForwardedPublish& publish);
-  // Call before and after a publish is retained here. See OutdatedTopics::OnSkipped() and
-  // MayHaveRaced(). to_all_owners: their own stores may lack the value that is replaced.
-  void ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup,
-                         bool to_all_owners = false);
-  void ReportIfRaced(const mqtt::MessagePtr& message) {
-    if (outdated_.MayHaveRaced(*message)) ReportMissed(message, /*lost=*/false);
-  }
   // A publish that this node has retained, with the time under which it is kept.
   void NotePublished(const mqtt::Message& kept, RecentWrites::Source source = {}) {
     env_.ports.progress->recent_writes.Add(kept, source);
   }
-  // These partitions were not served, and have missed a retained message for good. Their next
-  // owners are told.
-  void NoteSkipped(std::string_view topic, const PartitionSet& partitions);
-  // From now on no record and no skipped topic waits.
+  // From now on no record waits.
   void BeginStop() {
     stopping_ = true;
-    seen_version_ = 0;
     AppendGathered();
   }
   // See RetainedQuorum::BeginLeave().
@@ -74,7 +59,6 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   bool OnTurn() override {
     if (env_.now >= sweep_at_) Sweep();
     if (env_.now >= append_at_) AppendGathered();
-    if (!skipped_.empty()) ReportSkipped();
     return false;
   }
   TimeMs NextWake() const override { return std::min(sweep_at_, append_at_); }
@@ -84,7 +68,6 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   void OnPeerUp(NodeNumber /*peer*/) override { links_changed_at_ = env_.now; }
   void OnPeerDown(NodeNumber peer) override;
-  void OnPartitionLeft(session::PartitionId partition) override { left_at_[partition] = env_.now; }
 
   // What a peer says.
   void OnMail(ShardAddress from, const RetainedChange& change);
@@ -98,35 +81,15 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   };
 
   void AnswerSyncs();
-  void ReportSkipped();
   // It should have come by itself: long ago, and no link was down or broke since it was written.
   bool IsLate(const mqtt::Message& message) const;
   void Gather(const mqtt::MessagePtr& stamped);
   void AppendGathered();
   // Returns true if the store has taken it. The caller then appends its record.
   bool Merge(const mqtt::MessagePtr& message, bool repair);
-  // Returns false if an outbox may have its publish for this node's sessions.
-  bool IsLost(const mqtt::Message& missed) const {
-    return env_.ports.placement != nullptr || missed.received_at() > started_at_;
-  }
-  // Tells the shards of this node that have subscribers, or may have had them at that time.
-  void ReportMissed(const mqtt::MessagePtr& message, bool lost);
-  // The same, and also tells the owners to come.
-  void ReportToSubscribers(const mqtt::MessagePtr& message, bool lost);
-  // Call after ReportMissed(). Tells the owners to come of the partitions that have subscribers.
-  void ReportToNextOwners(std::string_view topic,
-                          absl::FunctionRef<bool(session::PartitionId)> also_if_served);
-  bool HasLinkJustFailed(NodeNumber peer) const;
-  void NoteMissed(const mqtt::Message& message, bool lost);
 
-  OutdatedTopics& outdated_;
-  const TimeMs started_at_ = env_.now;
-  routing::RouteTable::Matches matches_;
-  std::set<std::pair<session::PartitionId, std::string>> skipped_;  // with the topics
-  std::map<session::PartitionId, TimeMs> left_at_;  // when each last left this shard
-  uint64_t seen_version_ = 0;                       // of the ClusterMap, at the last report
+  MissedWrites& missed_;
   TimeMs links_changed_at_ = 0;
-  std::map<NodeNumber, TimeMs> link_failed_at_;
   TimeMs sweep_at_ = kNever;
   std::deque<Sync> syncs_;          // by lsn
   uint64_t refusals_ = 0;           // messages for which there was no room

@@ -60,6 +60,10 @@ class RetainedReplay
       resumed_.push_back({session.slot(), session.token()});
   }
 
+  bool IsReplaying(const session::Session& session) const {
+    return of_session_.contains(session.token());
+  }
+
   bool BeginTurn(Outlet* outlet) {
     left_ = env_.limits.retained_slice;
     return Run(outlet);

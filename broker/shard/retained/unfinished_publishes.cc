@@ -45,15 +45,12 @@ void UnfinishedPublishes::Review(const std::map<NodeNumber, TimeMs>& down_at) {
     outdated_.WarnOfForgotten("arrivals of recent writes");
     since = forgotten_until_ + RecentWrites::kClockMarginMs;
   }
-  const RecentWrites::Topics topics = env_.ports.progress->recent_writes.Since(since);
-  if (!topics.whole) outdated_.WarnOfForgotten("recent writes");
   LastNotes notes;
   for (const Note& note : notes_)
     notes[note.key] = note.value;
-  for (const auto& [topic, write] : topics.last) {
+  for (const auto& [topic, write] : outdated_.WritesSince(since)) {
     const auto down = down_at.find(write.source.peer);
-    if (down != down_at.end() && write.at <= down->second + RecentWrites::kClockMarginMs &&
-        !env_.tenants.WasDeleted(topic, write.at))
+    if (down != down_at.end() && write.at <= down->second + RecentWrites::kClockMarginMs)
       ReviewWrite(topic, write, notes);
   }
 }
@@ -62,21 +59,19 @@ void UnfinishedPublishes::ReviewWrite(const std::string& topic, const RecentWrit
                                       const LastNotes& notes) {
   std::set<uint64_t> lacking;
   subscriptions_.Match(topic, &matches_);
-  for (const routing::Subscribers* const subscribers : matches_.plain) {
-    for (const routing::Subscriber& subscriber : *subscribers) {
-      const session::Session& session = sessions_[subscriber.session];
-      const uint64_t key = KeyOf(topic, session.recorded() ? session.key.partition : kNoPartition);
-      const auto last = notes.find(key);
-      const bool arrived = last != notes.end() && last->second == write.source.fingerprint;
-      if (arrived || !WasFor(subscriber, write, notes)) continue;
-      lacking.insert(key);
-      if (session.recorded()) {
-        outdated_.OnDoubted(topic, session);
-      } else {
-        outdated_.OnMissed(topic, {.transient = true, .partitions = {}}, /*lost=*/false);
-      }
+  ForEachSubscriber(matches_, [&](const routing::Subscriber& subscriber) {
+    const session::Session& session = sessions_[subscriber.session];
+    const uint64_t key = KeyOf(topic, session.recorded() ? session.key.partition : kNoPartition);
+    const auto last = notes.find(key);
+    const bool arrived = last != notes.end() && last->second == write.source.fingerprint;
+    if (arrived || !WasFor(subscriber, write, notes)) return;
+    lacking.insert(key);
+    if (session.recorded()) {
+      outdated_.OnUnconfirmed(topic, session);
+    } else {
+      outdated_.OnMissed(topic, {.transient = true, .partitions = {}}, /*lost=*/false);
     }
-  }
+  });
   // The correction takes the publish's place, so that no later review repeats it.
   for (const uint64_t key : lacking)
     Add(key, write.source.fingerprint);
