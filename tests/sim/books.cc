@@ -207,23 +207,30 @@ bool Books::MayBeKept(const Publication& value, const FaultLog& log) const {
   });
 }
 
-void Books::JudgePicture(size_t session, const std::string& topic, const std::string& stored,
-                         const FaultLog& log) {
-  SessionBook& book = sessions_[session];
+std::optional<std::string> Books::OutdatedValue(size_t session, const std::string& topic,
+                                                const std::string& stored,
+                                                const FaultLog& log) const {
+  const SessionBook& book = sessions_[session];
   const bool watches = std::ranges::any_of(book.subscriptions, [&](const SubscriptionEntry& each) {
     return Matches(each.filter, topic) && each.acknowledged != kNotYet && each.ended == kNotYet;
   });
   const bool got_any = book.picture.contains(topic);
   const std::string kept = got_any ? book.picture.at(topic) : "";
-  if (!watches || kept == stored) return;
+  if (!watches || kept == stored) return std::nullopt;
   // All deletions look alike.
   const bool excused =
       got_any && std::ranges::any_of(publications_, [&](const Publication& each) {
         return each.retain && each.topic == topic && each.payload == kept && MayBeKept(each, log);
       });
-  if (!excused)
-    Broken(book.client_id + " keeps '" + kept + "' for " + topic + ", but '" + stored +
-           "' is retained");
+  if (excused) return std::nullopt;
+  return kept;
+}
+
+void Books::JudgePicture(size_t session, const std::string& topic, const std::string& stored,
+                         const FaultLog& log) {
+  if (const std::optional<std::string> kept = OutdatedValue(session, topic, stored, log))
+    Broken(sessions_[session].client_id + " keeps '" + *kept + "' for " + topic + ", but '" +
+           stored + "' is retained");
 }
 
 void Books::JudgeRetained(const std::string& topic,

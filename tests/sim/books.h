@@ -128,6 +128,9 @@ class Books {
   // What is retained under a topic in the end, at every node; nothing: no message.
   void JudgeRetained(const std::string& topic,
                      const std::vector<std::optional<std::string>>& at_nodes);
+  // Returns the subscriber's last value of the topic, unless it is the stored one or is excused.
+  std::optional<std::string> OutdatedValue(size_t session, const std::string& topic,
+                                           const std::string& stored, const FaultLog& log) const;
   // A connected subscriber's last value of the topic has to be the stored one.
   void JudgePicture(size_t session, const std::string& topic, const std::string& stored,
                     const FaultLog& log);

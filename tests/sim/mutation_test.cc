@@ -45,7 +45,8 @@ const char* ComplaintOf(Mutation mutation) {
       {Mutation::kForgetsTenant, "of '.*' got .* as "},
       {Mutation::kIgnoresMarkers, kRequestLost},
       {Mutation::kAnyShardFirst, kRequestLost},
-      {Mutation::kLosesCorrections, "keeps '.*' for .*, but '.*' is retained"},
+      {Mutation::kLosesCorrections,
+       "keeps '.*' for .*, but '.*' is retained, and no correction is pending"},
       {Mutation::kGrantsBeforeWill, "got will .* after a message of a later connection"},
       {Mutation::kReordersJobs, "an ordered job, after number"},
       {Mutation::kSkipsStreamEntry, "got [0-9]+ messages from [0-9]+ on, and not"}};

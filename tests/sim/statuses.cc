@@ -75,6 +75,13 @@ void Statuses::LoseDevice() {
   if (devices_.back().client->connected()) devices_.back().client->DropLink();
 }
 
+void Statuses::CheckPictures(PictureWatch* pictures) const {
+  for (const Member& device : devices_) {
+    for (const Member& watcher : watchers_)
+      pictures->Check(*watcher.client, StatusTopicOf(device.client->id()));
+  }
+}
+
 void Statuses::Judge() {
   shard::Node& node = machines_.node();
   for (const Member& device : devices_) {

@@ -13,6 +13,7 @@
 #include "tests/sim/books.h"
 #include "tests/sim/client.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/picture_watch.h"
 
 namespace skein::sim {
 
@@ -26,6 +27,7 @@ class Statuses {
   void Rest();
   // The last device loses its link for good.
   void LoseDevice();
+  void CheckPictures(PictureWatch* pictures) const;
   void Judge();
 
  private:

@@ -187,6 +187,15 @@ void World::Step() {
     if (!wrong.empty()) books_.Broken("the partition of " + client->id() + ": " + wrong);
   }
   NoteExceptions();
+  CheckPictures();
+}
+
+void World::CheckPictures() {
+  for (const auto& client : clients_) {
+    for (uint64_t number = 0; number < 2; ++number)
+      pictures_.Check(*client, TopicOf("r", number));
+  }
+  if (statuses_ != nullptr) statuses_->CheckPictures(&pictures_);
 }
 
 void World::NoteExceptions() {
@@ -391,6 +400,7 @@ void World::Rest(int ticks) {
       node_->Settle();
     }
     NoteExceptions();
+    CheckPictures();
   }
 }
 

@@ -21,6 +21,7 @@
 #include "tests/sim/commands.h"
 #include "tests/sim/history.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/picture_watch.h"
 #include "tests/sim/redefinitions.h"
 #include "tests/sim/requests.h"
 #include "tests/sim/rule_run.h"
@@ -50,6 +51,7 @@ class World {
  private:
   void Step();
   void NoteExceptions();
+  void CheckPictures();
   void ClientActs();
   void ConnectSomewhere(Client* client);
   void Traffic();
@@ -81,6 +83,7 @@ class World {
   Machines machines_;
   shard::Node* const node_ = &machines_.node();
   Books books_;
+  PictureWatch pictures_{&machines_, &books_};
   std::vector<std::unique_ptr<Client>> clients_;
   std::unique_ptr<Requests> requests_;            // null: there are none
   std::unique_ptr<Backlog> backlog_;              // the same
