@@ -54,6 +54,7 @@ class Core : private Parts {
   jobs::EndedSessions& ended_sessions() { return jobs_.ended(); }
   jobs::DeadLetterReplays& dead_letter_replays() { return jobs_.replays(); }
   jobs::JobPurges& job_purges() { return jobs_.purges(); }
+  const retained::Retained& retained() const { return retained_; }
   streams::Streams& streams() { return streams_; }
   const jobs::OrderedQueues& ordered_queues() const { return jobs_.ordered_queues(); }
   inspect::JobKeepers job_keepers() const {
