@@ -1,18 +1,8 @@
 #include "broker/rules/checks.h"
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "broker/access/auth/topic_rules.h"
-#include "broker/routing/topic.h"
 
 namespace skein::rules {
-
-bool Check::Covers(std::string_view topic) const {
-  const auto matches = [topic](const std::string& filter) {
-    return routing::TopicMatchesFilter(topic, filter);
-  };
-  return auth::ClientMayPublishTo(topic) && absl::c_any_of(topics, matches);
-}
 
 absl::Status Require(Query* condition, const Input& input) {
   if (input.message.retain && input.message.payload.empty()) return absl::OkStatus();
@@ -34,22 +24,10 @@ void Checker::Set(const Checks& checks) {
     entries_.push_back({check, nullptr});
 }
 
-bool Checker::Covers(std::string_view topic) const {
-  return absl::c_any_of(entries_, [topic](const Entry& each) { return each.check.Covers(topic); });
-}
-
-Checks Checker::ChecksOf(std::string_view topic) const {
-  Checks covering;
-  for (const Entry& entry : entries_) {
-    if (entry.check.Covers(topic)) covering.push_back(entry.check);
-  }
-  return covering;
-}
-
-Checker::Verdict Checker::Judge(Input input, uint64_t* steps) {
+Checker::Verdict Checker::Judge(std::span<const uint32_t> covering, Input input, uint64_t* steps) {
   Verdict verdict;
-  for (auto& [check, condition] : entries_) {
-    if (!check.Covers(input.message.topic)) continue;
+  for (const uint32_t position : covering) {
+    auto& [check, condition] = entries_[position];
     if (!condition) condition = std::make_unique<Query>(Query::Kind::kCondition, check.require);
     if (input.format == nullptr) input.format = formats_.Of(input.message);
     const absl::Status met = Require(condition.get(), input);

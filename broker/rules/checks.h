@@ -2,12 +2,13 @@
 //
 // Purpose: a message is checked where it enters the broker: in PublishHandler, EdgeRouter, Wills
 // and OperatorDesk. Thread: each shard has a Checker; the copies of a Check share its counter.
-// Limits: kMaxChecks, whose filters are searched one by one; those of Query for each.
+// Limits: kMaxChecks; those of Query for each.
 #pragma once
 
 #include <array>
 #include <atomic>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,7 +28,6 @@ struct Check {
   bool refuses = true;
   std::shared_ptr<std::atomic<uint64_t>> failures = std::make_shared<std::atomic<uint64_t>>(0);
 
-  bool Covers(std::string_view topic) const;
   std::string_view action() const { return kCheckActions[refuses ? 1 : 0]; }
   bool operator==(const Check&) const = default;
 };
@@ -52,10 +52,9 @@ class Checker {
   void Set(const Checks& checks);
   void set_formats(const Formats& formats) { formats_ = formats; }
   bool any() const { return !entries_.empty(); }
-  bool Covers(std::string_view topic) const;
-  Checks ChecksOf(std::string_view topic) const;
-  // Adds the cost to *steps.
-  Verdict Judge(Input input, uint64_t* steps);
+  // covering: the positions of the checks that name the message's topic, ascending. Adds the cost
+  // to *steps.
+  Verdict Judge(std::span<const uint32_t> covering, Input input, uint64_t* steps);
 
  private:
   struct Entry {

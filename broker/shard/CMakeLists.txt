@@ -3,7 +3,7 @@ skein_subdirectories(replication trace)
 # One shard: its kernel and its subjects, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core
   SOURCES
-    topology/cluster_map.cc topology/node_queues.cc topology/node_routes.cc topology/recent_writes.cc
+    topology/cluster_map.cc topology/definition_index.cc topology/node_queues.cc topology/node_routes.cc topology/recent_writes.cc
     kernel/access.cc kernel/ack_wait.cc kernel/client_entries.cc kernel/connection_table.cc kernel/departed_clients.cc
     kernel/incident_log.cc kernel/journal.cc kernel/mount.cc kernel/permissions.cc kernel/queue_budgets.cc kernel/queue_reader.cc
     kernel/quota.cc kernel/seats.cc kernel/session_table.cc kernel/will_rules.cc

@@ -97,7 +97,7 @@ shard::Definitions MakeDefinitions(const config::Config& config) {
   for (const config::ReceiptRule& rule : config.receipts)
     made.receipt_filters.insert(made.receipt_filters.end(), rule.topics.begin(), rule.topics.end());
   for (const config::StampRule& rule : config.stamps)
-    made.stamps.Add(rule.topics, rule.with);
+    made.stamps.push_back({rule.topics, stamps::Stamps(rule.with)});
   for (const config::TopicLimit& limit : config.topic_limits)
     made.topic_limits.push_back({limit.filter, limit.publish_rate, limit.publish_bytes});
   for (const config::TopicMetric& metric : config.topic_metrics)

@@ -57,7 +57,8 @@ MAIL = (*below("broker/shard/topology", ("mail.h", "peers.h", "route_stream.h", 
         "broker/admin/http/http.h", "broker/access/auth/claim_rules.h")
 # A shard knows neither connectors, which are its clients, nor the table of users.
 BELOW_SHARDS = below("broker", ("base", "mqtt", "net", "routing", "session", "rules", "access/auth", "access/catalog", "access/tenants"))
-FOR_CONNECTORS = below("broker", ("base", "mqtt", "rules", "routing/topic.h", "access/auth/topic_rules.h", "session/connector_ids.h"))
+FOR_CONNECTORS = below("broker", ("base", "mqtt", "rules", "routing/filter_list.h", "routing/topic.h", "access/auth/topic_rules.h",
+                                  "session/connector_ids.h"))
 
 # Folder -> the folders (or single headers) that it may include. The most specific folder counts. A folder that is not here may include
 # everything.
@@ -65,7 +66,7 @@ MAY_INCLUDE = {
     **in_one_direction("broker", BROKER),
     **in_one_direction("broker/shard", SHARD, BELOW_SHARDS),
     **in_one_direction("broker/access", ("catalog", "auth", "tenants", "users"),
-                       ("broker/base", "broker/mqtt", "broker/access/tenants/names.h")),
+                       ("broker/base", "broker/mqtt", "broker/routing/filter_list.h", "broker/access/tenants/names.h")),
     # These may include less than their place would allow.
     "broker/routing": below("broker", ("base", "mqtt", "routing")),
     "broker/access/catalog": below("broker", ("base", "access/catalog")),

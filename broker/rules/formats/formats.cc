@@ -7,7 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/json_reader.h"
-#include "broker/routing/topic.h"
+#include "broker/routing/filter_list.h"
 #include "broker/rules/formats/decoders.h"
 #include "broker/rules/formats/protobuf.h"
 #include "broker/rules/payload.h"
@@ -66,20 +66,28 @@ Decoded Format::Decode(std::string_view topic, std::string_view payload, size_t 
   return decoded;
 }
 
+struct Formats::List {
+  std::vector<std::shared_ptr<const Format>> formats;
+  routing::FilterList by_topic;  // positions in `formats`
+};
+
 Formats::Formats(std::vector<FormatSpec> specs, const Formats& before) {
-  List list;
+  if (specs.empty()) return;
+  auto list = std::make_shared<List>();
   for (FormatSpec& spec : specs) {
+    for (const std::string& filter : spec.topics)
+      list->by_topic.Add(filter, static_cast<uint32_t>(list->formats.size()));
     const auto known = std::ranges::find_if(
         before.all(), [&spec](const auto& format) { return format->spec() == spec; });
-    list.push_back(known != before.all().end() ? *known
-                                               : std::make_shared<const Format>(std::move(spec)));
+    list->formats.push_back(
+        known != before.all().end() ? *known : std::make_shared<const Format>(std::move(spec)));
   }
-  if (!list.empty()) list_ = std::make_shared<const List>(std::move(list));
+  list_ = std::move(list);
 }
 
 std::span<const std::shared_ptr<const Format>> Formats::all() const {
   if (list_ == nullptr) return {};
-  return *list_;
+  return list_->formats;
 }
 
 const Format* Formats::Named(std::string_view name) const {
@@ -90,15 +98,12 @@ const Format* Formats::Named(std::string_view name) const {
 }
 
 const Format* Formats::OfTopic(std::string_view topic) const {
-  const auto matches = [topic](const std::string& filter) {
-    return routing::TopicMatchesFilter(topic, filter);
-  };
-  for (const std::shared_ptr<const Format>& format : all()) {
-    if (std::ranges::none_of(format->spec().topics, matches)) continue;
-    const bool state = format->spec().type == FormatType::kSparkplug && IsSparkplugState(topic);
-    return state ? nullptr : format.get();
-  }
-  return nullptr;
+  if (list_ == nullptr) return nullptr;
+  const std::optional<uint32_t> first = list_->by_topic.Match(topic).Pop();
+  if (!first) return nullptr;
+  const Format& format = *list_->formats[*first];
+  const bool state = format.spec().type == FormatType::kSparkplug && IsSparkplugState(topic);
+  return state ? nullptr : &format;
 }
 
 }  // namespace skein::rules

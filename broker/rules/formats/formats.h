@@ -2,8 +2,7 @@
 //
 // Purpose: rules, checks, connectors and viewers all decode through a Format. No message is
 // changed. Owner: definitions::Keeper compiles them. Thread: any; both classes are immutable.
-// Limits: kMaxFormats, whose filters are searched one by one; kMaxDecodedBytes and
-// kJsonBytesPerByte.
+// Limits: kMaxFormats, kMaxDecodedBytes and kJsonBytesPerByte.
 #pragma once
 
 #include <array>
@@ -63,8 +62,6 @@ class Format {
 // A value that is cheap to copy.
 class Formats {
  public:
-  using List = std::vector<std::shared_ptr<const Format>>;
-
   Formats() = default;
   // Compiles only those that `before` lacks.
   explicit Formats(std::vector<FormatSpec> specs, const Formats& before = {});
@@ -83,6 +80,8 @@ class Formats {
   bool operator==(const Formats&) const = default;
 
  private:
+  struct List;
+
   std::shared_ptr<const List> list_;  // null: there are none
 };
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "broker/routing/topic.h"
 
 namespace skein::shard::clients {
 namespace {
@@ -24,9 +23,7 @@ bool RateLimiter::HasRate(const ListenerInfo& listener) {
 
 bool RateLimiter::Applies(uint16_t listener, std::string_view topic) const {
   return (any_rate_ && HasRate(env_.options.listeners[listener])) ||
-         absl::c_any_of(env_.options.topic_limits, [topic](const TopicLimit& limit) {
-           return routing::TopicMatchesFilter(topic, limit.filter);
-         });
+         (!env_.options.topic_limits.empty() && !env_.definitions.Of(topic).topic_limits.empty());
 }
 
 RateLimiter::PublishRates& RateLimiter::RatesOf(const Connection& connection) {
@@ -59,9 +56,8 @@ void RateLimiter::FindTopicLimits(const Connection& connection, const mqtt::Fram
       publish_.properties.topic_alias - size_t{1} < connection.aliases->inbound.size())
     own = connection.aliases->inbound[publish_.properties.topic_alias - 1U];
   topic_.assign(env_.tenants.PrefixOf(sessions_[connection.session])).append(own);
-  for (const TopicLimit& limit : env_.options.topic_limits) {
-    if (routing::TopicMatchesFilter(topic_, limit.filter)) limits_.push_back(&limit);
-  }
+  for (const uint32_t position : env_.definitions.Of(topic_).topic_limits)
+    limits_.push_back(&env_.options.topic_limits[position]);
 }
 
 std::shared_ptr<const SharedRates> RateLimiter::FindOverdrawn(const Connection& connection,

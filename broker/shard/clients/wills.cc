@@ -51,7 +51,7 @@ mqtt::MessagePtr WillOf(const Env& env, const Connection& connection, const mqtt
 }
 
 mqtt::MessagePtr WillForChecks(const Env& env, mqtt::MessagePtr will, const mqtt::Origin& client) {
-  if (!env.checks.Covers(will->topic())) return will;
+  if (env.definitions.Of(will->topic()).checks.empty()) return will;
   return publish::WithOrigin(env, std::move(will), client.client_id, client.user_name);
 }
 
@@ -190,12 +190,12 @@ mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at, ShardStats* stats) 
   if (!given.from_broker() && !due.client_id.empty())
     init.client_hash = session::Session::HashOf(due.client_id);
   std::string stamped;
-  env_.options.stamps.Apply(given.origin(), &init, &stamped, stats);
+  env_.definitions.Of(init.topic).stamps.Apply(given.origin(), &init, &stamped, stats);
   return mqtt::Message::Make(init, given.origin());
 }
 
 bool Wills::IsRefusedByCheck(const rules::Input& will) {
-  return env_.checks.Judge(will, &env_.steps).refused && publish::RunChecks(env_, will).refused;
+  return publish::JudgeByChecks(env_, will).refused && publish::RunChecks(env_, will).refused;
 }
 
 bool Wills::FailsCheck(const Connection& connection, const mqtt::Connect& connect,

@@ -95,11 +95,12 @@ bool Explain::Step(const ShardState& state) {
     init.qos = query_.qos;
     init.retain = query_.retain;
     init.received_at = state.env.now;
-    const stamps::Stamps& stamps = state.env.options.stamps;
+    const TopicDefinitions& defined = state.env.definitions.Of(query_.topic);
     std::string stamped;
-    stamps.Apply({query_.publisher, result_.publisher.user_name}, &init, &stamped, nullptr);
-    result_.stamps = stamps.PropertiesFor(query_.topic);
-    result_.checks = state.env.checks.ChecksOf(query_.topic);
+    defined.stamps.Apply({query_.publisher, result_.publisher.user_name}, &init, &stamped, nullptr);
+    result_.stamps = defined.stamps.Properties();
+    for (const uint32_t position : defined.checks)
+      result_.checks.push_back(state.env.options.checks[position]);
     message_ = mqtt::Message::Make(init);
     Receivers(state);
     AddStreams(state);
@@ -231,9 +232,8 @@ void Explain::AddStreams(const ShardState& state) {
   const auto matches = [this](const std::string& filter) {
     return routing::TopicMatchesFilter(query_.topic, filter);
   };
-  for (const DeclaredStream& stream : state.env.options.streams) {
-    const auto filter = std::ranges::find_if(stream.from, matches);
-    if (filter == stream.from.end()) continue;
+  for (const uint32_t position : state.env.definitions.Of(query_.topic).streams) {
+    const DeclaredStream& stream = state.env.options.streams[position];
     const std::string id = session::StreamIdOf(stream.name);
     const session::PartitionId partition = clients::PartitionOf(id, state.env.options.partitions);
     const bool away = !state.cluster.IsServed(partition);
@@ -241,7 +241,7 @@ void Explain::AddStreams(const ShardState& state) {
     ExplainRow& row = result_.rows.emplace_back();
     row.client_id = id;
     row.node = row.owner = state.cluster.OwnerOf(partition);
-    row.filter = *filter;
+    row.filter = *std::ranges::find_if(stream.from, matches);
     row.qos = Qos::kAtLeastOnce;
     row.durable = true;
     if (away) {
@@ -287,7 +287,7 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   else if (group != nullptr)
     ExplainQos0Job(state, session, *group, &row);
   if (session.of_connector()) JudgeConnector(state, session, &row);
-  if (!receipts::WantsReceipt(state.env.options.receipt_filters, *message_)) return;
+  if (!receipts::WantsReceipt(state.env.definitions, *message_)) return;
   const bool copied =
       group != nullptr && !session.recorded() && groups::Workers(state.services).IsStored(*group);
   const bool gives = (receipts::GivesReceipts(session) || copied) && row.qos != Qos::kAtMostOnce;

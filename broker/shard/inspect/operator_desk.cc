@@ -41,10 +41,10 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
 std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr message) {
   if (const auto verdict = publish::RunChecks(env_, {message->ToInit()}); verdict.refused)
     return std::make_shared<Sent>(Sent{.failed_check = verdict.why});
-  if (env_.options.stamps.Cover(message->topic())) {
+  if (const auto& stamps = env_.definitions.Of(message->topic()).stamps; stamps.covered()) {
     mqtt::Message::Init init = message->ToInit();
     std::string stamped;
-    env_.options.stamps.Apply({}, &init, &stamped, &env_.stats);
+    stamps.Apply({}, &init, &stamped, &env_.stats);
     message = mqtt::Message::Make(init);
   }
   auto sent = std::make_shared<Sent>();

@@ -21,6 +21,7 @@
 #include "broker/shard/kernel/job_counts.h"
 #include "broker/shard/kernel/queue_finder.h"
 #include "broker/shard/kernel/seats.h"
+#include "broker/shard/topology/definition_index.h"
 #include "broker/shard/topology/node_progress.h"
 #include "broker/shard/topology/node_queues.h"
 #include "broker/shard/topology/node_routes.h"
@@ -125,6 +126,7 @@ struct Env {
   Definitions Redefine(const Definitions& next) {
     Definitions before = std::exchange(static_cast<Definitions&>(options), next);
     limits = options.limits;
+    definitions.Reset(options);
     if (options.checks != before.checks) checks.Set(options.checks);
     checks.set_formats(options.formats);
     job_counts.Rebase(options.queues, before.queues);
@@ -199,6 +201,7 @@ struct Env {
   JobCounts job_counts{options.queues};
   QueueFinder declared{options.queues};
   ShareStrategies shares = options.shares.With(options.queues);
+  DefinitionIndex definitions{options};
 };
 
 }  // namespace skein::shard

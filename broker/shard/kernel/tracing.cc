@@ -36,7 +36,13 @@ void Tracing::NoteDrop(DropReason reason, const session::Session& session,
 
 void Tracing::Meter(TopicTraffic::Flow TopicTraffic::*flow, std::string_view topic,
                     size_t payload_bytes) const {
-  CountPacket(env_.options.topic_meters, env_.options.id, flow, topic, payload_bytes);
+  if (env_.options.topic_meters.empty()) return;
+  for (const uint32_t position : env_.definitions.Of(topic).topic_meters) {
+    const TopicMeter& meter = env_.options.topic_meters[position];
+    TopicTraffic::Flow& counters = (*meter.by_shard)[env_.options.id].*flow;
+    counters.messages.Add();
+    counters.payload_bytes.Add(payload_bytes);
+  }
 }
 
 void Tracing::NoteSent(const Connection& connection, const mqtt::Message& message,

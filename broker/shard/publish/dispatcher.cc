@@ -409,7 +409,7 @@ void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Pla
   tracing_.Published(env_.now, message);
   if (!tracing_.follows()) return;
   if (auth::IsDeadLetterTopic(message.topic())) tracing_.NoteDeadLetter(message);
-  if (env_.options.stamps.Cover(message.topic()))
+  if (env_.definitions.Of(message.topic()).stamps.covered())
     tracing_.NoteStep(trace::Step::kStamped, message, {.why = stamps::Describe(message)});
   std::vector<ShardAddress> others;
   if (plan != nullptr) {

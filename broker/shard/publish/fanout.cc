@@ -35,7 +35,7 @@ bool Fanout::AwaitsDisk() const {
   return jobs_.front().message->properties().size() >= kBulkyBytes && journal_.too_many_bytes();
 }
 
-void Fanout::SetTaps(std::vector<Tap> taps) {
+void Fanout::SetTaps(Taps taps) {
   taps_ = std::move(taps);
   has_taps_ = !taps_.empty();
   subscribed_ = true;
@@ -44,8 +44,9 @@ void Fanout::SetTaps(std::vector<Tap> taps) {
 
 [[gnu::noinline]] void Fanout::MatchTaps(std::string_view topic) {
   subscribed_ = !matches_.plain.empty();
-  for (const Tap& tap : taps_) {
-    if (routing::TopicMatchesAny(topic, tap.from)) matches_.plain.push_back(&tap.stream);
+  for (const uint32_t position : env_.definitions.Of(topic).streams) {
+    const auto tap = taps_.find(env_.options.streams[position].name);
+    if (tap != taps_.end()) matches_.plain.push_back(&tap->second);
   }
 }
 

@@ -90,12 +90,10 @@ class Fanout final : public Module,
   // Returns true if a shared group, or a subscriber that is no connector, matches on this shard.
   bool HasReceiver(std::string_view topic);
 
-  // A stream of this shard. It has no subscription and no route; Match() adds it to the receivers.
-  struct Tap {
-    std::vector<std::string> from;
-    routing::Subscribers stream;
-  };
-  void SetTaps(std::vector<Tap> taps);
+  // The streams of this shard, by name. A stream has no subscription and no route; Match() adds it
+  // to the receivers.
+  using Taps = absl::flat_hash_map<std::string, routing::Subscribers>;
+  void SetTaps(Taps taps);
 
   // Of the last Match().
   bool has_receivers() const { return receivers_ > 0; }
@@ -171,7 +169,7 @@ class Fanout final : public Module,
   bool sliced_ = false;     // the same match
   bool subscribed_ = true;  // some of them are no streams
   bool has_taps_ = false;
-  std::vector<Tap> taps_;
+  Taps taps_;
   TargetList merged_;
   uint64_t stamp_ = 0;
 

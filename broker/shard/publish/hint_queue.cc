@@ -303,7 +303,7 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
 // A message that gets receipts expires where its sessions are.
 void HintQueue::DropExpired(Queue* queue) {
   while (!queue->page.empty() && queue->page.front().message->expired(env_.ExpiryNow())) {
-    if (receipts::WantsReceipt(env_.options.receipt_filters, *queue->page.front().message)) return;
+    if (receipts::WantsReceipt(env_.definitions, *queue->page.front().message)) return;
     const session::StoredDelivery& entry = queue->page.front();
     env_.stats.Drop(DropReason::kExpired);
     if (tracing_.on()) [[unlikely]]

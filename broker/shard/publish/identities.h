@@ -4,26 +4,21 @@
 // its topic. Ids from identities and from places in a queue do not compare, so beside streams and
 // connectors all clients' topics have identities. Their time is that of the cluster's fastest
 // clock, so that later messages have higher ids on whichever node. Thread: confined to the shard.
-// Limits: the `from` lists of the streams, which are searched one by one.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 
-#include "broker/routing/topic.h"
 #include "broker/shard/kernel/env.h"
 #include "broker/shard/topology/shard_address.h"
 
 namespace skein::shard::publish {
 
 inline bool LacksIdentity(const Env& env, const mqtt::Message& message) {
-  const auto keeps = [&message](const DeclaredStream& stream) {
-    return routing::TopicMatchesAny(message.topic(), stream.from);
-  };
   const bool has_connectors = env.options.connectors && !env.options.connectors->empty();
   const bool gets_an_id = has_connectors && !message.topic().starts_with('$');
   return !message.has_identity() &&
-         (gets_an_id || std::ranges::any_of(env.options.streams, keeps)) &&
+         (gets_an_id || !env.definitions.Of(message.topic()).streams.empty()) &&
          env.ClusterVersion() >= kIdentitiesVersion;
 }
 

@@ -5,6 +5,10 @@
 
 namespace skein::shard::publish {
 
+inline rules::Checker::Verdict JudgeByChecks(Env& env, const rules::Input& input) {
+  return env.checks.Judge(env.definitions.Of(input.message.topic).checks, input, &env.steps);
+}
+
 // Counts and logs a failure.
 inline void ReportChecks(Env& env, const rules::Checker::Verdict& verdict, std::string_view topic,
                          const mqtt::Origin& publisher) {
@@ -22,7 +26,7 @@ inline void ReportChecks(Env& env, const rules::Checker::Verdict& verdict, std::
 
 // Judges and reports a message that no PUBLISH has brought.
 inline rules::Checker::Verdict RunChecks(Env& env, const rules::Input& input) {
-  rules::Checker::Verdict verdict = env.checks.Judge(input, &env.steps);
+  rules::Checker::Verdict verdict = JudgeByChecks(env, input);
   ReportChecks(env, verdict, input.message.topic, input.origin);
   return verdict;
 }

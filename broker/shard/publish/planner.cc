@@ -68,10 +68,9 @@ void Planner::PlanUnservedQueues(const mqtt::Message& message) {
 
 PartitionSet Planner::StreamsOf(const mqtt::Message& message) const {
   PartitionSet partitions;
-  for (const DeclaredStream& stream : env_.options.streams) {
-    if (routing::TopicMatchesAny(message.topic(), stream.from))
-      partitions.Add(
-          clients::PartitionOf(session::StreamIdOf(stream.name), env_.options.partitions));
+  for (const uint32_t position : env_.definitions.Of(message.topic()).streams) {
+    const std::string id = session::StreamIdOf(env_.options.streams[position].name);
+    partitions.Add(clients::PartitionOf(id, env_.options.partitions));
   }
   return partitions;
 }

@@ -7,6 +7,7 @@
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/publish/origins.h"
+#include "broker/shard/publish/payload_checks.h"
 
 namespace skein::shard::publish {
 namespace {
@@ -80,7 +81,7 @@ PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
   if (found.malformed) return found;
   if (env_.checks.any()) {
     const mqtt::Origin origin{session::PartitionKey(publisher.client_id), publisher.user_name};
-    found.checks = env_.checks.Judge({InitOf(publish), origin}, &env_.steps);
+    found.checks = JudgeByChecks(env_, {InitOf(publish), origin});
     if (found.checks.refused) return found;
   }
   found.costly =
@@ -93,7 +94,8 @@ PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
 mqtt::MessagePtr PublishIntake::Make(mqtt::Message::Init* init, const mqtt::Origin& publisher) {
   if (std::exchange(env_.timing.next, false))
     init->fraction = mqtt::Message::FractionOf(env_.now_micros);
-  if (env_.options.stamps.any()) env_.options.stamps.Apply(publisher, init, &stamped_, &env_.stats);
+  if (!env_.options.stamps.empty())
+    env_.definitions.Of(init->topic).stamps.Apply(publisher, init, &stamped_, &env_.stats);
   // A connector's retained message counts for the topic's tenant, so no rule evades the quota.
   const std::string tenant = init->retain && session::IsConnectorId(publisher.client_id)
                                  ? env_.tenants.HolderOfTopic(init->topic)

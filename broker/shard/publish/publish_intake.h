@@ -104,7 +104,7 @@ class PublishIntake : private Uses<Env, SessionTable, SubscriptionTable, Quota> 
   // Returns false if Make() would add nothing to Message::Make(), as for most messages.
   [[gnu::always_inline]] bool HasExtras(const mqtt::Publish& publish) const {
     return env_.timing.next || publish.retain || !env_.options.origin_filters.empty() ||
-           env_.options.stamps.any();
+           !env_.options.stamps.empty();
   }
   // Adds the time for latencies, the stamps and the origin where they are wanted.
   mqtt::MessagePtr Make(mqtt::Message::Init* init, const mqtt::Origin& publisher);

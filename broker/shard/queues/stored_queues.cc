@@ -29,6 +29,7 @@ void StoredQueues::Add(Session* session, session::Delivery&& delivery) {
   if (!MustStore(*session)) return Enqueue(session, std::move(delivery));
   if (delivery.portion != 0) Portions::OnStored(*session, delivery);
   if (session->of_stream) [[unlikely]] {
+    grown_streams_.insert(session->slot());
     session::QueueNotes& notes = session->notes();
     notes.lowest = std::min(notes.lowest, delivery.message->received_at());
     notes.highest = std::max(notes.highest, delivery.message->received_at());

@@ -12,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/container/btree_set.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/queues/delivery_ends.h"
 #include "broker/shard/queues/portions.h"
@@ -55,6 +56,8 @@ class StoredQueues : private Uses<Env, Journal> {
   // reading it.
   bool DropOldest(session::Session* session, session::Room bound);
 
+  // The streams that Add() has given a message. streams::Keeper empties the set.
+  absl::btree_set<SessionSlot>& grown_streams() { return grown_streams_; }
   // A stream's messages below that sequence go unread. bound: the quota that they go for, if any.
   void DropBelow(session::Session* stream, uint64_t below, uint64_t cost,
                  std::optional<session::Room> bound);
@@ -114,6 +117,7 @@ class StoredQueues : private Uses<Env, Journal> {
   const OnOutdated on_outdated_;
   PageReads<Fetched> pages_{&journal_.queues(),
                             {env_.limits.queue_page_messages, env_.limits.queue_page_bytes}};
+  absl::btree_set<SessionSlot> grown_streams_;
 };
 
 }  // namespace skein::shard::queues

@@ -2,7 +2,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
@@ -66,11 +65,8 @@ Ending EndingOfAnswer(bool error) {
   return {ReceiptOutcome::kAcknowledged, {}, true};
 }
 
-bool WantsReceipt(const std::vector<std::string>& filters, const mqtt::Message& message) {
-  const auto matches = [&message](const std::string& filter) {
-    return routing::TopicMatchesFilter(message.topic(), filter);
-  };
-  return message.qos() != Qos::kAtMostOnce && absl::c_any_of(filters, matches);
+bool WantsReceipt(const DefinitionIndex& definitions, const mqtt::Message& message) {
+  return message.qos() != Qos::kAtMostOnce && definitions.Of(message.topic()).receipts;
 }
 
 // A node without a disk uses a session's number again, so the time is a part of the id.

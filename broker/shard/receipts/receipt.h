@@ -11,6 +11,7 @@
 
 #include "broker/base/stats.h"
 #include "broker/session/session.h"
+#include "broker/shard/topology/definition_index.h"
 
 namespace skein::shard::receipts {
 
@@ -25,8 +26,7 @@ Ending EndingOf(DropReason reason, bool sent = false);
 // The client has answered with PUBACK or PUBREC. error: with a reason code of 0x80 or more.
 Ending EndingOfAnswer(bool error);
 
-// filters: ShardOptions::receipt_filters.
-bool WantsReceipt(const std::vector<std::string>& filters, const mqtt::Message& message);
+bool WantsReceipt(const DefinitionIndex& definitions, const mqtt::Message& message);
 // A connector's acknowledgement says nothing of its target: it acknowledges dead letters, too.
 inline bool GivesReceipts(const session::Session& session) {
   return session.recorded() && !session.of_connector() && !session.of_dead_letters() &&

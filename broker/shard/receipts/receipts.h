@@ -18,7 +18,7 @@ class Receipts : private Uses<Env, ClusterMap, Journal, Tracing, Diagnostics> {
 
   bool on() const { return !env_.options.receipt_filters.empty(); }
   bool Covers(const mqtt::Message& message) const {
-    return on() && WantsReceipt(env_.options.receipt_filters, message);
+    return on() && WantsReceipt(env_.definitions, message);
   }
   // The session's queue may hold covered messages, so no message may leave it unread.
   bool Watches(const session::Session& session) const { return on() && GivesReceipts(session); }

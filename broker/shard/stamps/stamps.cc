@@ -1,12 +1,10 @@
 #include "broker/shard/stamps/stamps.h"
 
 #include "absl/algorithm/container.h"
-#include "broker/access/auth/topic_rules.h"
 #include "broker/base/time_text.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/codec.h"
 #include "broker/mqtt/utf8.h"
-#include "broker/routing/topic.h"
 #include "broker/session/connector_ids.h"
 
 namespace skein::stamps {
@@ -23,37 +21,23 @@ bool FitsProperty(std::string_view value) {
 
 }  // namespace
 
-void Stamps::Add(const std::vector<std::string>& filters, const std::vector<std::string>& words) {
-  Kinds kinds;
-  kinds[kCovered] = true;
+Stamps::Stamps(const std::vector<std::string>& words) {
+  kinds_[kCovered] = true;
   for (size_t i = 0; i < kKinds.size(); ++i)
-    kinds[i] = absl::c_linear_search(words, kKinds[i].word);
-  for (const std::string& filter : filters)
-    rules_.push_back({filter, kinds});
+    kinds_[i] = absl::c_linear_search(words, kKinds[i].word);
 }
 
-Stamps::Kinds Stamps::KindsFor(std::string_view topic) const {
-  Kinds kinds;
-  if (!auth::ClientMayPublishTo(topic)) return kinds;  // a dead letter keeps its first stamps
-  for (const Rule& rule : rules_) {
-    if (routing::TopicMatchesFilter(topic, rule.filter)) kinds |= rule.kinds;
-  }
-  return kinds;
-}
-
-std::vector<std::string> Stamps::PropertiesFor(std::string_view topic) const {
-  const Kinds kinds = KindsFor(topic);
+std::vector<std::string> Stamps::Properties() const {
   std::vector<std::string> names;
   for (size_t i = 0; i < kKinds.size(); ++i) {
-    if (kinds[i]) names.emplace_back(kKinds[i].property);
+    if (kinds_[i]) names.emplace_back(kKinds[i].property);
   }
   return names;
 }
 
 void Stamps::Apply(const mqtt::Origin& publisher, mqtt::Message::Init* message, std::string* buffer,
                    ShardStats* stats) const {
-  const Kinds kinds = KindsFor(message->topic);
-  if (kinds.none()) return;
+  if (!covered()) return;
   mqtt::CopyWithoutUserProperties(message->properties, IsStamp, buffer);
   if (stats != nullptr) {
     stats->stamped.Add();
@@ -63,7 +47,7 @@ void Stamps::Apply(const mqtt::Origin& publisher, mqtt::Message::Init* message, 
   const std::array<std::string_view, kKinds.size()> values = {
       session::PartitionKey(publisher.client_id), publisher.user_name, time};
   for (size_t i = 0; i < kKinds.size(); ++i) {
-    if (kinds[i] && FitsProperty(values[i]))
+    if (kinds_[i] && FitsProperty(values[i]))
       mqtt::AppendUserProperty(kKinds[i].property, values[i], buffer);
   }
   message->properties = *buffer;

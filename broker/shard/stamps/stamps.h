@@ -1,8 +1,7 @@
 // Who has published a message and when, as user properties that only the broker can set.
 //
 // Purpose: a message is stamped once, where it enters the broker: in PublishHandler, EdgeRouter,
-// Wills and OperatorDesk. From there on, stamps are ordinary properties. Thread: pure. Limits: the
-// configured filters are searched one by one.
+// Wills and OperatorDesk. From there on, stamps are ordinary properties. Thread: pure.
 #pragma once
 
 #include <array>
@@ -24,14 +23,17 @@ inline constexpr std::array<Kind, 3> kKinds = {{{"client_id", "skeinmq-client-id
                                                 {"user_name", "skeinmq-user-name"},
                                                 {"received_at", "skeinmq-received-at"}}};
 
+// The stamps of a topic. It gets those of all rules that match it.
 class Stamps {
  public:
-  // words: of kKinds. A topic gets the stamps of all filters that match it. Without words, the
-  // topics only lose forged stamps.
-  void Add(const std::vector<std::string>& filters, const std::vector<std::string>& words);
-  bool any() const { return !rules_.empty(); }
-  bool Cover(std::string_view topic) const { return KindsFor(topic).any(); }
-  std::vector<std::string> PropertiesFor(std::string_view topic) const;
+  // Of a topic that no rule names.
+  Stamps() = default;
+  // words: of kKinds. Without words, the topic only loses forged stamps.
+  explicit Stamps(const std::vector<std::string>& words);
+  void Add(const Stamps& more) { kinds_ |= more.kinds_; }
+
+  bool covered() const { return kinds_[kCovered]; }
+  std::vector<std::string> Properties() const;
 
   // If the topic is covered, removes the properties of all kKinds, and appends the topic's stamps
   // as far as they are known. The message then has a view of *buffer. `stats` may be null.
@@ -42,17 +44,15 @@ class Stamps {
 
  private:
   static constexpr size_t kCovered = kKinds.size();  // a bit that every rule has
-  using Kinds = std::bitset<kCovered + 1>;
-  struct Rule {
-    std::string filter;
-    Kinds kinds;
 
-    bool operator==(const Rule&) const = default;
-  };
+  std::bitset<kCovered + 1> kinds_;
+};
 
-  Kinds KindsFor(std::string_view topic) const;
+struct Rule {
+  std::vector<std::string> topics;
+  Stamps stamps;
 
-  std::vector<Rule> rules_;
+  bool operator==(const Rule&) const = default;
 };
 
 // The message's stamps as "name=value name=value", for a trace.

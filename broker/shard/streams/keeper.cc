@@ -32,7 +32,7 @@ void Keeper::Add(session::Session* session) {
   Stream& stream = streams_.try_emplace(name, session).first->second;
   stream.marks.push_back({.sequence = stream.oldest()});
   stream.first_mark = {.sequence = session->last_sequence() + 1, .bytes = session->stored.bytes};
-  SetTaps();
+  OnStreamsChanged();
 }
 
 void Keeper::AddMark(session::PartitionId partition, const session::StoredEntry& stored) {
@@ -57,18 +57,20 @@ void Keeper::Remove(const session::Session& session) {
     journal_.Append({session.key.partition},
                     session::EraseEntry{EntryKind::kStreamMark, KeyOfMark(found->second, mark)});
   }
+  busy_.erase(session.slot());
+  stored_.grown_streams().erase(session.slot());
   streams_.erase(found);
-  SetTaps();
+  RecountBytes();
+  OnStreamsChanged();
 }
 
-void Keeper::SetTaps() {
-  std::vector<publish::Fanout::Tap> taps;
-  for (const DeclaredStream& declared : env_.options.streams) {
-    const auto found = streams_.find(declared.name);
-    if (found == streams_.end()) continue;
-    const routing::Subscriber receiver{.session = found->second.session.slot(),
-                                       .flags = static_cast<uint8_t>(Qos::kAtLeastOnce)};
-    taps.push_back({declared.from, {receiver}});
+void Keeper::OnStreamsChanged() {
+  publish::Fanout::Taps taps;
+  for (auto& [name, stream] : streams_) {
+    const DeclaredStream* const declared = FindStream(env_.options.streams, name);
+    stream.declared = declared == nullptr ? std::nullopt : std::optional(*declared);
+    taps[name].push_back(
+        {.session = stream.session.slot(), .flags = static_cast<uint8_t>(Qos::kAtLeastOnce)});
   }
   fanout_.SetTaps(std::move(taps));
 }
@@ -133,27 +135,47 @@ void Keeper::Drop(Stream* stream, std::optional<session::Room> bound, Goes goes)
 }
 
 void Keeper::Run() {
-  for (auto& [name, stream] : streams_) {
-    if (stream.first_mark && !stream.tail.reading() && cluster_.Serves(stream.session.key))
-      ReadTail(&stream);
-    if (stream.first_mark) continue;
-    const uint64_t end = stream.session.last_sequence() + 1;
-    if (end > (stream.next_ends.empty() ? stream.end : stream.next_ends.back().second))
-      stream.next_ends.emplace_back(stream.session.stored.last_lsn, end);
-    const DeclaredStream* const declared = FindStream(env_.options.streams, name);
-    if (declared != nullptr && MayChange(stream)) Keep(&stream, *declared);
-  }
+  for (const SessionSlot slot : std::exchange(stored_.grown_streams(), {}))
+    busy_.emplace(slot, &streams_.find(session::StreamNameOf(sessions_[slot].client_id()))->second);
+  for (const auto& [slot, stream] : busy_)
+    Visit(stream);
   KeepNodesQuota();
 }
 
-void Keeper::OnDurable(session::Lsn durable) {
-  for (auto& [name, stream] : streams_) {
+void Keeper::Tick() {
+  for (auto& [name, stream] : streams_)
+    busy_.emplace(stream.session.slot(), &stream);
+  RecountBytes();
+  Run();
+  KeepTenantsQuotas();
+}
+
+void Keeper::Visit(Stream* stream) {
+  const session::Session& session = stream->session;
+  if (stream->first_mark && !stream->tail.reading() && cluster_.Serves(session.key))
+    ReadTail(stream);
+  if (stream->first_mark) return;
+  const uint64_t end = session.last_sequence() + 1;
+  if (end > (stream->next_ends.empty() ? stream->end : stream->next_ends.back().second))
+    stream->next_ends.emplace_back(session.stored.last_lsn, end);
+  if (!MayChange(*stream)) return;
+  if (stream->declared) Keep(stream, *stream->declared);
+  held_.bytes -= std::exchange(stream->counted_bytes, session.stored.bytes);
+  held_.Add(stream);
+}
+
+bool Keeper::OnDurable(session::Lsn durable) {
+  bool shows_more = false;
+  for (auto each = busy_.begin(); each != busy_.end();) {
+    Stream& stream = *each->second;
     auto& ends = stream.next_ends;
     for (; !ends.empty() && ends.front().first <= durable; ends.pop_front()) {
       std::tie(stream.end_lsn, stream.end) = ends.front();
-      stream.may_read = true;
+      shows_more = stream.may_read = true;
     }
+    each = stream.first_mark || !ends.empty() ? std::next(each) : busy_.erase(each);
   }
+  return shows_more;
 }
 
 // The newest stretch stays for max_bytes, so that readers get a message that is larger than that.
@@ -194,21 +216,27 @@ void Keeper::Held::Add(Stream* stream) {
 void Keeper::GiveWay(Stream* stream, uint64_t bytes, session::Room bound) {
   if (stream->closed_bytes < std::min(bytes, stream->session.stored.bytes)) CloseStretch(stream);
   Drop(stream, bound, [bytes](const StreamMark&, uint64_t freed) { return freed < bytes; });
+  RecountBytes();
+}
+
+void Keeper::RecountBytes() {
+  held_ = {};
+  for (auto& [name, stream] : streams_) {
+    stream.counted_bytes = MayChange(stream) ? stream.session.stored.bytes : 0;
+    if (MayChange(stream)) held_.Add(&stream);
+  }
 }
 
 // The node's largest streams give way, a little before the level at which queues do.
 void Keeper::KeepNodesQuota() {
-  Held held;
-  for (auto& [name, stream] : streams_) {
-    if (MayChange(stream)) held.Add(&stream);
-  }
-  const uint64_t largest = held.largest == nullptr ? 0 : held.largest->session.stored.bytes;
   const QueueBudgets& budgets = quota_.budgets;
-  budgets.node().PublishStreams(env_.options.id, {held.bytes, largest});
   const uint64_t level = budgets.level() - (budgets.level() / 256);
+  if (budgets.used() > level) RecountBytes();  // the largest stream may have shrunk
+  const uint64_t largest = held_.largest == nullptr ? 0 : held_.largest->session.stored.bytes;
+  budgets.node().PublishStreams(env_.options.id, {held_.bytes, largest});
   if (largest == 0 || budgets.used() <= level) return;
   if (largest + (largest / 16) >= budgets.node().streams().largest) {
-    GiveWay(held.largest, std::min(budgets.used() - level, (largest / 16) + 1),
+    GiveWay(held_.largest, std::min(budgets.used() - level, (largest / 16) + 1),
             session::Room::kGivesWay);
     budgets.node().WakeAll();  // the next step may be another shard's
   }

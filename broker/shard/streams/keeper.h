@@ -4,7 +4,7 @@
 // queue into stretches, and removes the oldest ones for max_age, max_bytes and the quotas of the
 // node and the tenant. It reads no message to do so. Thread: confined to the shard. Limits: a
 // stretch ends with the turn in which it reaches a 64th of max_bytes or a 16th of max_age, so the
-// bounds hold that exactly.
+// bounds hold that exactly. A turn visits only the busy streams, and a tick all of them.
 #pragma once
 
 #include <map>
@@ -18,7 +18,7 @@
 
 namespace skein::shard::streams {
 
-class Keeper : private Uses<Env, ClusterMap, Journal, Quota> {
+class Keeper : private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
  public:
   Keeper(Uses uses, StreamsByName* streams, queues::StoredQueues* stored, publish::Fanout* fanout)
       : Uses(uses), streams_(*streams), stored_(*stored), fanout_(*fanout) {}
@@ -26,19 +26,22 @@ class Keeper : private Uses<Env, ClusterMap, Journal, Quota> {
   void Add(session::Session* session);
   void AddMark(session::PartitionId partition, const session::StoredEntry& stored);
   void Remove(const session::Session& session);
-  // Tells Fanout which topics the streams keep.
-  void SetTaps();
+  // Gives each stream its definition, and tells Fanout which streams are here.
+  void OnStreamsChanged();
 
   // Once a turn, after its deliveries.
   void Run();
-  void OnDurable(session::Lsn durable);
-  void KeepTenantsQuotas();
+  // The same for all streams, since age, bounds and ownership change without a message.
+  void Tick();
+  // Returns true if readers may see more of some stream.
+  bool OnDurable(session::Lsn durable);
   void TakePages();
 
  private:
   bool MayChange(const Stream& stream) const {
     return !stream.first_mark && cluster_.Serves(stream.session.key);
   }
+  void Visit(Stream* stream);
   void ReadTail(Stream* stream);
   void BeginLife(Stream* stream);
   void Keep(Stream* stream, const DeclaredStream& declared);
@@ -48,7 +51,9 @@ class Keeper : private Uses<Env, ClusterMap, Journal, Quota> {
   template <class Goes>
   void Drop(Stream* stream, std::optional<session::Room> bound, Goes goes);
   void GiveWay(Stream* stream, uint64_t bytes, session::Room bound);
+  void RecountBytes();
   void KeepNodesQuota();
+  void KeepTenantsQuotas();
 
   StreamsByName& streams_;
   queues::StoredQueues& stored_;
@@ -61,6 +66,9 @@ class Keeper : private Uses<Env, ClusterMap, Journal, Quota> {
 
     void Add(Stream* stream);
   };
+  Held held_;  // by the streams that may change
+  // The streams that await their first mark, or a record's durability.
+  std::map<SessionSlot, Stream*> busy_;
   std::map<std::string, Held> of_tenants_;  // as last reported
 };
 

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/base/declared_stream.h"
 #include "broker/base/user_ledger.h"
 #include "broker/session/session.h"
 #include "broker/session/streams.h"
@@ -56,11 +57,13 @@ struct Stream {
   uint64_t Locate(session::StreamPosition* position) const;
 
   session::Session& session;
+  std::optional<DeclaredStream> declared;  // empty: it is no longer declared
 
   // The first mark stands at oldest(), so its own stretch is gone. Behind the last one a stretch is
   // open.
   std::deque<session::StreamMark> marks;
-  uint64_t closed_bytes = 0;  // of the stretches between them
+  uint64_t closed_bytes = 0;   // of the stretches between them
+  uint64_t counted_bytes = 0;  // its part of what Keeper has last reported to the node
   TimeMs opened_at = kNever;
   // After a load: the mark that begins this life. It waits until the open stretch has been read.
   std::optional<session::StreamMark> first_mark;

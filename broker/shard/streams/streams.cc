@@ -13,7 +13,7 @@ void Streams::Wake() {
 
 void Streams::OnRedefined(const Definitions& before) {
   if (before.streams == env_.options.streams) return;
-  keeper_.SetTaps();
+  keeper_.OnStreamsChanged();
   readers_.OnRedefined();
   Wake();
 }
@@ -25,10 +25,12 @@ void Streams::OnRestored(session::Session* session) {
 }
 
 [[gnu::noinline]] bool Streams::Run() {
-  keeper_.Run();
-  if (env_.now >= tick_at_) {
+  if (env_.now < tick_at_) {
+    keeper_.Run();
+  } else {
     tick_at_ = env_.now + kTickMs;
-    keeper_.KeepTenantsQuotas();
+    may_read_ = true;
+    keeper_.Tick();
     server_.Tick();
     readers_.Tick();
   }
@@ -38,8 +40,8 @@ void Streams::OnRestored(session::Session* session) {
 
 // At the end of a turn, more may be durable, and the clients' output has been written.
 [[gnu::noinline]] bool Streams::Advance() {
-  keeper_.OnDurable(journal_.durable());
-  const bool read = server_.Run();
+  may_read_ |= keeper_.OnDurable(journal_.durable());
+  const bool read = std::exchange(may_read_, false) && server_.Run();
   return readers_.Run() || read;
 }
 

@@ -61,6 +61,7 @@ class Streams final : public Module,
   void TakePages() {
     keeper_.TakePages();
     server_.TakePages();
+    may_read_ = true;
   }
   bool OnTurn() override { return used_ && Run(); }
   // In the place of OnDurable(), which would cost a shard without streams three tests a turn.
@@ -74,7 +75,10 @@ class Streams final : public Module,
   }
   void CheckInvariants() const override;
 
-  void OnMail(ShardAddress from, const StreamRequest& request) { server_.OnRequest(from, request); }
+  void OnMail(ShardAddress from, const StreamRequest& request) {
+    server_.OnRequest(from, request);
+    may_read_ = true;
+  }
   void OnMail(ShardAddress /*from*/, StreamPage page) { readers_.OnPage(std::move(page)); }
 
  private:
@@ -88,6 +92,7 @@ class Streams final : public Module,
   Feeder feeder_;
   Readers readers_;
   bool used_ = false;
+  bool may_read_ = false;  // false: no stream has Stream::may_read
   TimeMs tick_at_ = kNever;
 };
 

@@ -41,7 +41,7 @@ struct Definitions {
   bool has_all_queues = true;
   QueueRules queue_rules;
   std::vector<AutoSubscription> auto_subscribe;
-  stamps::Stamps stamps;
+  std::vector<stamps::Rule> stamps;
   rules::Checks checks;
   rules::Formats formats;
   std::vector<TopicLimit> topic_limits;

@@ -1,17 +1,15 @@
 // Counts the PUBLISH packets whose topics match a filter of `topic_metrics`.
 //
 // Purpose: metrics for some topics, with labels that no client chooses. Thread: each shard writes
-// its own counters; any thread reads them. Limits: a packet is compared with each filter in turn.
+// its own counters; any thread reads them.
 #pragma once
 
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/base/counter.h"
 #include "broker/base/types.h"
-#include "broker/routing/topic.h"
 
 namespace skein::shard {
 
@@ -51,17 +49,6 @@ inline void ProvideCounters(const TopicMeters& before, ShardId shards, TopicMete
     }
     if (meter.by_shard == nullptr)
       meter.by_shard = std::make_shared<std::vector<TopicTraffic>>(shards);
-  }
-}
-
-inline void CountPacket(const TopicMeters& meters, ShardId shard,
-                        TopicTraffic::Flow TopicTraffic::*flow, std::string_view topic,
-                        size_t payload_bytes) {
-  for (const TopicMeter& meter : meters) {
-    if (!routing::TopicMatchesFilter(topic, meter.filter)) continue;
-    TopicTraffic::Flow& counters = (*meter.by_shard)[shard].*flow;
-    counters.messages.Add();
-    counters.payload_bytes.Add(payload_bytes);
   }
 }
 

@@ -223,7 +223,8 @@ TEST(RuleSql, ACheckTellsItsLimitsFromABadMessage) {
     rules::Checker checker;
     checker.Set({{"c", {"a"}, condition}});
     uint64_t steps = 0;
-    const rules::Checker::Verdict verdict = checker.Judge({{"a", {}, payload}}, &steps);
+    const rules::Checker::Verdict verdict =
+        checker.Judge(std::array{0U}, {{"a", {}, payload}}, &steps);
     EXPECT_TRUE(verdict.refused) << condition;
     return verdict.unjudged;
   };

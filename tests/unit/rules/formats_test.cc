@@ -324,20 +324,22 @@ TEST(Formats, TheFirstMatchAppliesToAllButDeletionsAndStates) {
 
 TEST(Formats, ACheckReadsTheJsonAndPaysForIt) {
   Checker checker;
+  const std::array covering = {0U};
   checker.Set({{"c", {"a"}, "as_number('single') = 21.5"}});
   checker.set_formats(Formats({FormatOfType(FormatType::kProtobuf).spec()}));
   uint64_t steps = 0;
   const auto why = [&](const std::string& hex) {
     steps = 0;
-    return checker.Judge({{"a", {}, BytesOfHex(hex)}}, &steps).why;
+    return checker.Judge(covering, {{"a", {}, BytesOfHex(hex)}}, &steps).why;
   };
   EXPECT_EQ(why("450000ac41"), "");
   EXPECT_THAT(why("450000ac"), HasSubstr("check 'c': the format 'f' cannot decode"));
   EXPECT_THAT(why(Repeated("0801", 32'769)), HasSubstr("allowed: 65536"));
   EXPECT_THAT(why(Repeated("820100", 16'000)), HasSubstr("too many values"));
   EXPECT_GE(steps, kMaxSteps / 2);
-  EXPECT_TRUE(checker.Judge({{"a", {}, BytesOfHex(Repeated("820100", 16'000))}}, &steps).unjudged);
-  EXPECT_FALSE(checker.Judge({{"a", {}, BytesOfHex("450000ac")}}, &steps).unjudged);
+  EXPECT_TRUE(checker.Judge(covering, {{"a", {}, BytesOfHex(Repeated("820100", 16'000))}}, &steps)
+                  .unjudged);
+  EXPECT_FALSE(checker.Judge(covering, {{"a", {}, BytesOfHex("450000ac")}}, &steps).unjudged);
 }
 
 TEST(Formats, ARuleRepublishesTheJsonOnlyIfItSelectsThePayload) {
