@@ -1,5 +1,5 @@
 skein_library(auth UNIT config
-  SOURCES access_rules.cc bans.cc connection_rates.cc topic_answers.cc
+  SOURCES access_rules.cc bans.cc connection_rates.cc rule_index.cc topic_answers.cc
   COLD_SOURCES
     credential_history.cc psk_authenticator.cc psk_file.cc service_accounts.cc
     acl_file.cc answer_cache.cc catalog_bans.cc certificate_authenticator.cc chain.cc claim_rules.cc fetcher.cc http_backend.cc
@@ -9,4 +9,4 @@ skein_library(auth UNIT config
   PUBLIC_DEPS skein::base skein::catalog skein::mqtt absl::flat_hash_map absl::status absl::statusor
   DEPS
     absl::strings absl::time CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto
-    skein::entries_proto skein::json Threads::Threads yaml-cpp ${ARGON2_LIBRARY} ${CRYPT_LIBRARY})
+    skein::entries_proto skein::json skein::routing Threads::Threads yaml-cpp ${ARGON2_LIBRARY} ${CRYPT_LIBRARY})

@@ -1,28 +1,20 @@
 #include "broker/access/auth/access_rules.h"
 
 #include <algorithm>
-#include <array>
-#include <span>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "broker/access/auth/principal.h"
 #include "broker/access/auth/rule_bytes.h"
+#include "broker/access/auth/rule_index.h"
 #include "broker/access/auth/rule_pattern.h"
 #include "broker/access/auth/topic_rules.h"
-#include "broker/base/absl_view.h"
 #include "broker/base/address_range.h"
 #include "broker/base/status.h"
 
 namespace skein::auth {
 namespace {
-
-struct Compiled {
-  Rule rule;  // its filters only if they are literal
-  std::vector<Levels> filters;
-  std::vector<AddressRange> blocks;
-};
 
 bool MatchesId(const std::string& pattern, std::string_view id) {
   if (!pattern.ends_with('*')) return pattern == id;
@@ -30,7 +22,7 @@ bool MatchesId(const std::string& pattern, std::string_view id) {
 }
 
 // Whether the rule speaks of this client.
-bool Names(const Compiled& compiled, const Principal& client) {
+bool Names(const CompiledRule& compiled, const Principal& client) {
   const Rule& rule = compiled.rule;
   if (rule.anonymous_only && !client.own_user_name().empty()) return false;
   if (rule.skips_built_in_users && client.account) return false;
@@ -80,7 +72,7 @@ bool HasWildcard(std::string_view filter) {
 // Whether any of the rule's filters passes `test`; or, of a literal rule, is the text `filter`. A
 // literal filter without wildcards is a topic name, and so passes both ways.
 template <typename Test>
-bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_view filter,
+bool AnyFilter(const CompiledRule& compiled, const Principal& client, std::string_view filter,
                Test test) {
   const Rule& rule = compiled.rule;
   if (rule.wildcards_only && !HasWildcard(filter)) return false;
@@ -97,16 +89,12 @@ bool IsPlainText(const Levels& levels) {
 
 }  // namespace
 
-// Rules for one user or one client id only are found by that name; all are asked in file order.
 struct AccessRules::Impl {
-  using Order = std::vector<uint32_t>;
-  std::vector<Compiled> rules;
-  absl::flat_hash_map<std::string, Order> by_user;
-  absl::flat_hash_map<std::string, Order> by_client;
-  Order others;
+  std::vector<CompiledRule> rules;
+  RuleIndex index;
   absl::flat_hash_map<std::string, std::shared_ptr<const AccessRules>> by_listener;
   std::vector<std::shared_ptr<const AccessRules>> rest;
-  uint64_t bytes = 0;  // of `rules` and their indexes
+  uint64_t bytes = 0;  // of `rules`
 
   // Null: its listener has no rules of its own.
   const AccessRules* RulesOf(const Principal& client) const {
@@ -115,32 +103,19 @@ struct AccessRules::Impl {
     return found == by_listener.end() ? nullptr : found->second.get();
   }
 
-  static std::span<const uint32_t> Look(const absl::flat_hash_map<std::string, Order>& map,
-                                        std::string_view name) {
-    if (map.empty()) return {};
-    const auto found = map.find(AsAbsl(name));
-    return found == map.end() ? std::span<const uint32_t>{} : std::span(found->second);
-  }
-
-  // Calls visit(rule) for each rule that speaks of the client and the action, until it returns
-  // true. Returns whether it has.
-  template <typename Visit>
-  bool Each(const Principal& client, Action action, std::string_view group, Visit visit) const {
-    std::array<std::span<const uint32_t>, 3> lists = {
-        Look(by_user, client.own_user_name()), Look(by_client, client.own_client_id()), others};
-    for (;;) {
-      auto* next = &lists[0];
-      for (auto& list : lists) {
-        if (next->empty() || (!list.empty() && list.front() < next->front())) next = &list;
-      }
-      if (next->empty()) break;
-      const Compiled& compiled = rules[next->front()];
-      *next = next->subspan(1);
+  // Calls visit(rule) for each rule among candidates(index) that speaks of the client and the
+  // action, in their order, until it returns true. Returns whether it has.
+  template <typename Candidates, typename Visit>
+  bool Each(const Principal& client, Action action, std::string_view group, Candidates candidates,
+            Visit visit) const {
+    routing::NumberUnion numbers = candidates(index);
+    while (const std::optional<uint32_t> number = numbers.Pop()) {
+      const CompiledRule& compiled = rules[*number];
       if ((compiled.rule.actions & action) == 0 || !Names(compiled, client)) continue;
       if (AppliesToGroup(compiled.rule, group) && visit(compiled)) return true;
     }
     for (const auto& part : rest) {
-      if (part->impl_->Each(client, action, group, visit)) return true;
+      if (part->impl_->Each(client, action, group, candidates, visit)) return true;
     }
     return false;
   }
@@ -155,7 +130,7 @@ absl::Status AccessRules::Add(const Rule& rule) {
   if (rule.wildcards_only && (rule.allow || (rule.actions & ~(kSubscribe | kShare)) != 0))
     return absl::InvalidArgumentError("'wildcards_only' is for a denial of subscribe or share");
   if (absl::Status groups = CheckGroups(rule); !groups.ok()) return groups;
-  Compiled compiled;
+  CompiledRule compiled;
   compiled.rule = rule;
   if (rule.DecidesJobs()) compiled.rule.actions |= kTakeJobs;
   for (const std::string& filter : rule.filters) {
@@ -171,23 +146,9 @@ absl::Status AccessRules::Add(const Rule& rule) {
     compiled.blocks.push_back(*block);
   }
   if (!rule.literal) compiled.rule.filters.clear();
-  const auto index = static_cast<uint32_t>(impl_->rules.size());
-  const auto exact = [](const std::vector<std::string>& names) {
-    return !names.empty() && std::none_of(names.begin(), names.end(), [](const std::string& name) {
-      return name.ends_with('*');
-    });
-  };
-  const bool by_user = exact(rule.users);
-  if (by_user || exact(rule.client_ids)) {
-    for (const std::string& name : by_user ? rule.users : rule.client_ids) {
-      Impl::Order& order = by_user ? impl_->by_user[name] : impl_->by_client[name];
-      if (order.empty() || order.back() != index) order.push_back(index);
-    }
-  } else {
-    impl_->others.push_back(index);
-  }
   impl_->bytes += CompiledBytesOf(rule);
   impl_->rules.push_back(std::move(compiled));
+  impl_->index.AddLast(impl_->rules);
   Summarize(rule);
   return absl::OkStatus();
 }
@@ -237,7 +198,8 @@ std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, A
   topic = AsSeen(client, topic);
   filter = AsSeen(client, filter);
   std::optional<Verdict> verdict;
-  impl_->Each(client, action, group, [&](const Compiled& compiled) {
+  const auto candidates = [&](const RuleIndex& index) { return index.ForTopic(client, topic); };
+  impl_->Each(client, action, group, candidates, [&](const CompiledRule& compiled) {
     if (!AnyFilter(compiled, client, filter.empty() ? topic : filter,
                    [&](const Pattern& pattern) { return pattern.Matches(topic); }))
       return false;
@@ -281,7 +243,10 @@ AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Act
   FilterVerdict verdict{granted || DefaultFor(action, filter) ? Access::kAllow : Access::kDeny, {}};
   bool partly_denied = summary_.denies_receive;
   bool partly_allowed = false;
-  impl_->Each(client, action, group, [&](const Compiled& compiled) {
+  const auto candidates = [&](const RuleIndex& index) {
+    return index.ForFilter(client, filter, grants_);
+  };
+  impl_->Each(client, action, group, candidates, [&](const CompiledRule& compiled) {
     const Rule& rule = compiled.rule;
     if (AnyFilter(compiled, client, filter,
                   [&](const Pattern& pattern) { return pattern.Covers(filter); })) {
@@ -306,7 +271,7 @@ std::vector<std::string_view> AccessRules::GrantsShortOfQueue(std::string_view n
     return grants_ == Grants::kCovered ? pattern.Covers(from) : pattern.Overlaps(from);
   };
   std::vector<std::string_view> sources;
-  for (const Compiled& compiled : impl_->rules) {
+  for (const CompiledRule& compiled : impl_->rules) {
     const Rule& rule = compiled.rule;
     if (!rule.allow || (rule.actions & kShare) == 0) continue;
     if (!rule.groups.empty() && AppliesToGroup(rule, name)) return {};
@@ -318,7 +283,8 @@ std::vector<std::string_view> AccessRules::GrantsShortOfQueue(std::string_view n
 }
 
 uint64_t AccessRules::OwnBytes() const {
-  uint64_t bytes = sizeof(AccessRules) + sizeof(Impl) + impl_->bytes + claim_.text.size();
+  uint64_t bytes =
+      sizeof(AccessRules) + sizeof(Impl) + impl_->bytes + impl_->index.bytes() + claim_.text.size();
   for (const auto& part : impl_->rest)
     bytes += part.use_count() == 1 ? part->OwnBytes() : 0;
   return bytes;

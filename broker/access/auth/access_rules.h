@@ -3,8 +3,8 @@
 // Purpose: an ordered list of rules, compiled once, asked often. The first rule that applies
 // decides; if none does, `default_allow`. Owner: shared by shards and principals. Thread: immutable
 // once built; any thread, no locks. Errors: none at run time; building refuses (see Add()).
-// Limits: one pass over the rules that name this client, a step a topic level; no allocation, no
-// recursion.
+// Limits: one pass over the rules that RuleIndex finds for the client and the topic, a step a topic
+// level; no recursion.
 //
 // A rule names clients (all, by user name, client id or network address), actions and topic
 // filters. In a filter `%u` and `%c` stand for the user name and the client id, as a level or a

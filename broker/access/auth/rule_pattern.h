@@ -1,7 +1,7 @@
 // The topic filter of an access rule, with its placeholders.
 //
 // Purpose: says whether it matches a topic, and whether it covers or overlaps a subscription. For
-// access_rules.cc only. Thread: pure. Limits: a step a topic level; matching allocates nothing.
+// AccessRules only. Thread: pure. Limits: a step a topic level; matching allocates nothing.
 #pragma once
 
 #include <cstdint>
