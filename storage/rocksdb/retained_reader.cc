@@ -1,4 +1,4 @@
-// How a piece is merged: the overlay is looked at first, the database after. So what the database
+// How a piece is read: its keys and the overlay first, the database after. So what the database
 // shows is at least as new as the overlay that was seen, and whatever changed in between has a
 // higher version than the piece: the reader notices when it hands the message on. A topic that was
 // set for the first time in between may be missed; its publish reaches the subscriber as such.
@@ -20,111 +20,42 @@ namespace {
 using routing::RetainedScan;
 using State = RetainedChunk::State;
 
-// How much longer a seek takes than going on to the next topic.
-constexpr size_t kStepsASeek = 4;
-
 std::string KeyAfter(std::string_view key) {
   return std::string(key) + '\0';
-}
-
-// The merged walk over one chunk.
-class Merge {
- public:
-  Merge(const Database& database, RocksRetainedStore::Changes changes, RetainedChunk* chunk)
-      : database_(database), changes_(std::move(changes)), chunk_(*chunk) {}
-
-  // Walks both until one of the bounds is reached.
-  State Walk(rocksdb::Iterator* stored, const RetainedScan& scan);
-
- private:
-  bool Full() const { return chunk_.messages.size() >= kChunkMessages || bytes_ >= kChunkBytes; }
-  // Takes the changes before the key; true: there is no room for more.
-  bool TakeChangesBefore(std::string_view key);
-  State TakeRemainingChanges();
-  void Take(mqtt::MessagePtr message) {
-    bytes_ += message->cost();
-    chunk_.messages.push_back(std::move(message));
-  }
-
-  const Database& database_;
-  RocksRetainedStore::Changes changes_;
-  RetainedChunk& chunk_;
-  size_t next_ = 0;  // of the changes
-  size_t bytes_ = 0;
-};
-
-bool Merge::TakeChangesBefore(std::string_view key) {
-  for (; next_ < changes_.entries.size() && changes_.entries[next_].first < key; ++next_) {
-    if (Full()) return true;
-    auto& [topic_key, message] = changes_.entries[next_];
-    chunk_.position = KeyAfter(topic_key);
-    if (message) Take(std::move(message));
-  }
-  return Full();
-}
-
-State Merge::TakeRemainingChanges() {
-  while (next_ < changes_.entries.size()) {
-    if (Full()) return State::kMore;
-    auto& [topic_key, message] = changes_.entries[next_++];
-    chunk_.position = KeyAfter(topic_key);
-    if (message) Take(std::move(message));
-  }
-  if (changes_.complete) return State::kEnd;
-  chunk_.position = changes_.end;
-  return State::kMore;
-}
-
-State Merge::Walk(rocksdb::Iterator* stored, const RetainedScan& scan) {
-  std::string seek_to = chunk_.position;
-  stored->Seek(seek_to);
-  for (size_t step = 0; stored->Valid(); ++step) {
-    const std::string_view key = stored->key().ToStringView();
-    if (!changes_.complete && key >= changes_.end) return TakeRemainingChanges();
-    const RetainedScan::Step next = scan.Check(key, &seek_to);
-    if (next == RetainedScan::Step::kDone) return TakeRemainingChanges();
-    const std::string_view until = next == RetainedScan::Step::kSeek ? seek_to : key;
-    if (TakeChangesBefore(until)) return State::kMore;
-    if (step == kChunkSteps) {
-      chunk_.position = std::string(until);
-      return State::kMore;
-    }
-    chunk_.examined += next == RetainedScan::Step::kSeek ? kStepsASeek : 1;
-    if (next == RetainedScan::Step::kSeek) {
-      chunk_.position = seek_to;
-      stored->Seek(seek_to);
-      continue;
-    }
-    if (next_ < changes_.entries.size() && changes_.entries[next_].first == key) {
-      mqtt::MessagePtr& message = changes_.entries[next_++].second;
-      if (message) Take(std::move(message));
-    } else {
-      mqtt::MessagePtr message = DecodeRetained(key, stored->value().ToStringView());
-      database_.CheckRow(static_cast<bool>(message), "a retained message");
-      if (!message->payload().empty()) Take(database_.payload_cache()->Share(std::move(message)));
-    }
-    chunk_.position = KeyAfter(key);
-    if (Full()) return State::kMore;
-    stored->Next();
-  }
-  if (stored->status().IsIncomplete()) return State::kNotCached;
-  database_.CheckRead(stored->status(), "reading retained messages");
-  return TakeRemainingChanges();
 }
 
 }  // namespace
 
 void ReadRetainedChunk(Database* database, const RocksRetainedStore& store,
                        const RetainedScan& scan, bool cached_only, RetainedChunk* chunk) {
-  RocksRetainedStore::Changes changes = store.ChangesFrom(chunk->position, scan);
-  chunk->version = changes.version;
-  chunk->examined = changes.entries.size();
+  RocksRetainedStore::Matches matches = store.MatchesFrom(chunk->position, scan);
+  chunk->version = matches.version;
+  chunk->examined = matches.examined;
   rocksdb::ReadOptions options;
-  options.total_order_seek = true;
   if (cached_only) options.read_tier = rocksdb::kBlockCacheTier;
-  const std::unique_ptr<rocksdb::Iterator> stored(
-      database->db()->NewIterator(options, database->family(Family::kRetained)));
-  chunk->state = Merge(*database, std::move(changes), chunk).Walk(stored.get(), scan);
+  for (auto& [key, message] : matches.entries) {
+    if (!message) {
+      // Not MultiGet(), which in RocksDB 7.8 reads the disk whatever the tier is.
+      rocksdb::PinnableSlice value;
+      const rocksdb::Status status =
+          database->db()->Get(options, database->family(Family::kRetained), key, &value);
+      // For a table that is not open, it succeeds without a value.
+      if (cached_only && (!status.ok() || value.empty())) {
+        chunk->position = std::move(key);
+        chunk->state = State::kNotCached;
+        return;
+      }
+      if (status.IsNotFound()) continue;  // it was removed meanwhile
+      database->CheckRead(status, "reading retained messages");
+      message = DecodeRetained(key, value.ToStringView());
+      database->CheckRow(static_cast<bool>(message), "a retained message");
+      if (message->payload().empty()) continue;  // likewise
+      message = database->payload_cache()->Share(std::move(message));
+    }
+    chunk->messages.push_back(std::move(message));
+  }
+  chunk->state = matches.next ? State::kMore : State::kEnd;
+  if (matches.next) chunk->position = *std::move(matches.next);
 }
 
 RetainedOrder::RetainedOrder(RetainedScan scan, std::string position, std::function<void()> wake)

@@ -42,7 +42,7 @@ struct RetainedChunk {
 
 inline constexpr size_t kChunkMessages = 64;
 inline constexpr size_t kChunkBytes = 256 << 10;
-inline constexpr size_t kChunkSteps = 512;
+inline constexpr size_t kChunkSteps = 256;
 
 // Reads a piece from chunk->position on. cached_only: without touching the disk; when that ends it
 // early, the state is kNotCached.

@@ -18,14 +18,8 @@
 #include "storage/rocksdb/retained_value.h"
 
 namespace skein::storage {
-namespace {
 
 using routing::RetainedScan;
-
-// Changes a reader looks at in one go.
-constexpr size_t kMaxChanges = 256;
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<RocksRetainedStore>> RocksRetainedStore::Create(
     Database* database, const Limits& limits) {
@@ -57,6 +51,7 @@ absl::Status RocksRetainedStore::Load() {
     if (message->payload().empty()) {
       SetTombstone(key, message->received_at());
     } else {
+      keys_.Insert(key);
       Insert(key, Hash(key), *message);
     }
   }
@@ -99,6 +94,7 @@ shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& ke
   if (entry != nullptr) {
     Forget(key, *entry);
     index_.Erase(Hash(key));
+    keys_.Erase(key);
   }
   Change& change = overlay_[key];
   *replaced = std::exchange(change.message, {});
@@ -115,7 +111,7 @@ shard::RetainedStore::PutResult RocksRetainedStore::Store(const std::string& key
   const bool known = entry != nullptr;
   const auto before = known ? std::optional(entry->charge) : std::nullopt;
   if (!room_.Admits(RetainedCharge::Of(*message), before, source)) return PutResult::kFull;
-  if (known) Forget(key, *entry);
+  known ? Forget(key, *entry) : keys_.Insert(key);
   ++version_;
   Insert(key, hash, *message);
   Change& change = overlay_[key];
@@ -212,29 +208,32 @@ void RocksRetainedStore::Written() {
   collected_.clear();
 }
 
-RocksRetainedStore::Changes RocksRetainedStore::ChangesFrom(std::string_view key,
+RocksRetainedStore::Matches RocksRetainedStore::MatchesFrom(std::string_view key,
                                                             const RetainedScan& scan) const {
-  Changes changes;
+  Matches matches;
   std::string seek_to;
+  size_t bytes = 0;
   MutexLock lock(mutex_);
-  changes.version = version_;
-  auto each = overlay_.lower_bound(key);
-  for (size_t step = 0; each != overlay_.end(); ++step) {
-    if (step == kMaxChanges) {
-      changes.end = each->first;
-      return changes;
+  matches.version = version_;
+  for (PackedKeys::Cursor each(keys_, key); each.valid(); ++matches.examined) {
+    const RetainedScan::Step step = scan.Check(each.key(), &seek_to);
+    if (step == RetainedScan::Step::kDone) break;
+    if (matches.examined == kChunkSteps || matches.entries.size() == kChunkMessages ||
+        bytes >= kChunkBytes) {
+      matches.next = each.key();
+      break;
     }
-    const RetainedScan::Step next = scan.Check(each->first, &seek_to);
-    if (next == RetainedScan::Step::kDone) break;
-    if (next == RetainedScan::Step::kMatch) {
-      changes.entries.emplace_back(each->first, each->second.message);
-      ++each;
-    } else {
-      each = overlay_.lower_bound(seek_to);
+    if (step == RetainedScan::Step::kSeek) {
+      each.Seek(seek_to);
+      continue;
     }
+    const auto changed = overlay_.find(each.key());
+    const auto& [found, message] = matches.entries.emplace_back(
+        each.key(), changed == overlay_.end() ? mqtt::MessagePtr() : changed->second.message);
+    bytes += ChargeOf(found).bytes;
+    each.Next();
   }
-  changes.complete = true;
-  return changes;
+  return matches;
 }
 
 RocksRetainedStore::Currency RocksRetainedStore::Check(uint64_t version,

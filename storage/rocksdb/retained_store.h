@@ -1,7 +1,8 @@
 // Retained messages on disk.
 //
-// Purpose: broker/shard/topology/retained_store.h over the family "retained", whose keys are in the
-// order of broker/routing/retained_scan.h, so that a wildcard filter is answered by ordered seeks.
+// Purpose: broker/shard/topology/retained_store.h over the family "retained". The keys that have a
+// message are also in memory, in the order of broker/routing/retained_scan.h. A wildcard filter is
+// answered by seeks among those, so a read never meets a removal or a deleted row.
 //
 // Who writes. Put() changes memory only: the index, which says what exists, and the overlay, which
 // holds what the database does not have yet. The shard then appends the change to its batch, and
@@ -14,9 +15,9 @@
 //
 // Owner: cmd/. Thread: Put(), Open(), Sweep(), stats() on any; Collect(), CollectExpired(),
 // Written() on the committer's. Life: the database outlives this object, this object its readers.
-// Limits: Limits::max_retained_*; 56 to 112 bytes of memory a topic, and the topic once more if its
-// message expires; the overlay holds what is not committed yet. Errors: damaged data or a failing
-// read ends the process.
+// Limits: Limits::max_retained_*; 56 to 112 bytes of memory a topic, its entry in PackedKeys, and
+// the topic once more if its message expires; the overlay holds what is not committed yet. Errors:
+// damaged data or a failing read ends the process.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +25,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -35,6 +37,7 @@
 #include "storage/log/last_writes.h"
 #include "storage/log/stamped_retained_store.h"
 #include "storage/rocksdb/divided_map.h"
+#include "storage/rocksdb/packed_keys.h"
 
 namespace rocksdb {
 class WriteBatch;
@@ -68,16 +71,17 @@ class RocksRetainedStore : public StampedRetainedStore {
   void Written();
 
   // --- for its readers
-  // ----------------------------------------------------------------------------- What the overlay
-  // holds in a range of keys. A null message: nothing is retained there.
-  struct Changes {
+
+  // The next keys that have a message and match a scan.
+  struct Matches {
     uint64_t version = 0;  // of the newest change that is seen
-    std::vector<std::pair<std::string, mqtt::MessagePtr>> entries;  // ascending
-    bool complete = false;
-    std::string end;  // unless complete: later keys were not looked at
+    // Ascending. A null message: it is in the database.
+    std::vector<std::pair<std::string, mqtt::MessagePtr>> entries;
+    std::optional<std::string> next;  // the first key that was not examined
+    size_t examined = 0;
   };
-  // The changes from the key on that match the scan; looks at a bounded number.
-  Changes ChangesFrom(std::string_view key, const routing::RetainedScan& scan) const;
+  // Stops at the bounds of a RetainedChunk.
+  Matches MatchesFrom(std::string_view key, const routing::RetainedScan& scan) const;
 
   enum class Currency : uint8_t {
     kCurrent,
@@ -131,6 +135,7 @@ class RocksRetainedStore : public StampedRetainedStore {
   const uint64_t seed_;  // so that nobody can make topics collide in the index
 
   DividedMap<Entry> index_ ABSL_GUARDED_BY(mutex_);  // by hash of the key
+  PackedKeys keys_ ABSL_GUARDED_BY(mutex_);          // those of index_
   Overlay overlay_ ABSL_GUARDED_BY(mutex_);
   // Keys of those with an expiry, by when they expire.
   std::set<std::pair<TimeMs, std::string>> expiries_ ABSL_GUARDED_BY(mutex_);

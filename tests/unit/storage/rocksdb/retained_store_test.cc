@@ -117,6 +117,22 @@ TEST(RocksRetainedStoreTest, ARemovalReachesTheDisk) {
   EXPECT_EQ(RemovalsOf(node.store()).size(), 1u) << "for the corrections after a crash";
 }
 
+TEST(RocksRetainedStoreTest, AReadExaminesNoRemoval) {
+  RetainedNode node{Limits()};
+  std::vector<std::string> topics;
+  for (int i = 0; i < 2'000; ++i) {
+    topics.push_back("t/" + std::to_string(i));
+    node.store().Put(Make(topics.back(), "x"));
+    if (i % 1'000 != 0) node.store().Put(Make(topics.back(), ""));
+  }
+  node.Commit(topics);
+  const auto reader = node.store().Open("t/+", {});
+  std::vector<MessagePtr> found;
+  EXPECT_EQ(reader->Read(0, 100, &found), shard::RetainedReader::Result::kDone);
+  EXPECT_EQ(found.size(), 2U);
+  EXPECT_EQ(reader->examined(), 2U);
+}
+
 TEST(RocksRetainedStoreTest, ARemovalInAClusterIsKnownAfterARestart) {
   RetainedNode node{Limits()};
   MessagePtr message = Make("a", "1")->ReceivedAt(100);
