@@ -1,6 +1,9 @@
 // See subscription_table.h.
 #include "broker/routing/subscription_table.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "broker/base/check.h"
 #include "broker/routing/topic.h"
 
@@ -26,6 +29,12 @@ void ShrinkIfSparse(Subscribers* list) {
 
 }  // namespace
 
+size_t CountUnkeyed(const Subscribers& list) {
+  if (list.empty() || !list.back().keyed) return list.size();
+  const auto is_unkeyed = [](const Subscriber& each) { return !each.keyed; };
+  return static_cast<size_t>(std::ranges::partition_point(list, is_unkeyed) - list.begin());
+}
+
 FilterId SubscriptionTable::Find(std::string_view filter_text) const {
   const ParsedFilter parsed = ParseFilter(filter_text);
   if (parsed.shared()) {
@@ -37,9 +46,10 @@ FilterId SubscriptionTable::Find(std::string_view filter_text) const {
 }
 
 SubscriptionHandle SubscriptionTable::Add(std::string_view filter_text, SessionSlot session,
-                                          const SubscriptionOptions& options) {
+                                          const SubscriptionOptions& options, bool keyed) {
   const FilterId filter = FindOrAddFilter(filter_text);
   Subscribers& list = SubscribersOf(filter);
+  const size_t position = keyed ? list.size() : CountUnkeyed(list);
   if (list.empty() && !IsGroup(filter)) ++plain_filters_;
   ++version_;
   const SubscriptionHandle handle =
@@ -49,6 +59,8 @@ SubscriptionHandle SubscriptionTable::Add(std::string_view filter_text, SessionS
   added.handle = handle;
   added.identifier = options.identifier;
   added.flags = PackFlags(options);
+  added.keyed = keyed;
+  Swap(&list, position, list.size() - 1);
   if (IsGroup(filter)) GroupAt(filter).had_qos0_member |= options.qos == Qos::kAtMostOnce;
   return handle;
 }
@@ -67,8 +79,9 @@ void SubscriptionTable::Remove(SubscriptionHandle handle) {
   const Place place = subscriptions_[handle];
   Subscribers& list = SubscribersOf(place.filter);
   SKEIN_CHECK(place.position < list.size() && list[place.position].handle == handle);
-  list[place.position] = list.back();
-  subscriptions_[list[place.position].handle].position = place.position;
+  const size_t last_of_kind = (list[place.position].keyed ? list.size() : CountUnkeyed(list)) - 1;
+  Swap(&list, place.position, last_of_kind);
+  Swap(&list, last_of_kind, list.size() - 1);
   list.pop_back();
   subscriptions_.Erase(handle);
   ++version_;
@@ -77,6 +90,13 @@ void SubscriptionTable::Remove(SubscriptionHandle handle) {
   } else {
     ShrinkIfSparse(&list);
   }
+}
+
+void SubscriptionTable::Swap(Subscribers* list, size_t one, size_t other) {
+  if (one == other) return;
+  std::swap((*list)[one], (*list)[other]);
+  for (const size_t position : {one, other})
+    subscriptions_[(*list)[position].handle].position = static_cast<uint32_t>(position);
 }
 
 FilterId SubscriptionTable::filter(SubscriptionHandle handle) const {

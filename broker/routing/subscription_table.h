@@ -61,7 +61,8 @@ struct Subscriber {
   SessionSlot session = kNoSession;
   SubscriptionHandle handle = kNoSubscription;
   uint32_t identifier = 0;
-  uint8_t flags = 0;  // as the Subscription Options byte on the wire
+  uint8_t flags = 0;   // as the Subscription Options byte on the wire
+  bool keyed = false;  // it wants only a few of the filter's messages, which its owner looks up
 
   Qos qos() const { return static_cast<Qos>(flags & 0x03); }
   std::span<const uint32_t> identifiers() const { return {&identifier, identifier == 0 ? 0U : 1U}; }
@@ -70,8 +71,10 @@ struct Subscriber {
   uint8_t retain_handling() const { return flags >> 4 & 0x03; }
 };
 static_assert(sizeof(Subscriber) <= 16);
-// Most filters of a fleet have one subscriber, which then needs no allocation.
+// Most filters of a fleet have one subscriber, which then needs no allocation. Keyed subscribers
+// come after all others.
 using Subscribers = absl::InlinedVector<Subscriber, 1>;
+size_t CountUnkeyed(const Subscribers& list);
 
 // The members of "$share/{share_name}/{topic_filter}" on this shard.
 struct SharedGroup {
@@ -110,10 +113,10 @@ class SubscriptionTable {
 
   // Needs a filter ValidateTopicFilter() accepts, to which the session is not subscribed yet.
   SubscriptionHandle Add(std::string_view filter_text, SessionSlot session,
-                         const SubscriptionOptions& options);
+                         const SubscriptionOptions& options, bool keyed = false);
   // It stays as old as it is.
   void Update(SubscriptionHandle handle, const SubscriptionOptions& options);
-  // O(1). The filter's last subscriber takes the removed one's place in the order.
+  // O(1). The filter's last subscriber of its kind takes the removed one's place in the order.
   void Remove(SubscriptionHandle handle);
 
   const Subscriber& At(SubscriptionHandle handle) const;
@@ -213,6 +216,7 @@ class SubscriptionTable {
   uint32_t FindGroup(std::string_view filter_text) const;
   FilterId FindOrAddFilter(std::string_view filter_text);
   FilterId AddGroup(std::string_view filter_text, uint32_t entry, size_t share_name_size);
+  void Swap(Subscribers* list, size_t one, size_t other);
   void DropFilter(FilterId filter);
   Subscribers& SubscribersOf(FilterId filter);
 

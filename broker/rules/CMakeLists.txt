@@ -6,10 +6,11 @@ find_path(PROTO_IMPORTER_INCLUDE google/protobuf/compiler/importer.h REQUIRED)
 skein_library(formats UNIT adapters
   SOURCES
     formats/cbor.cc formats/decoding.cc formats/formats.cc formats/msgpack.cc formats/protobuf.cc formats/protobuf_wire.cc
-    formats/sparkplug.cc
+    formats/sparkplug.cc json_members.cc
   COLD_SOURCES formats/schema.cc
   PUBLIC_DEPS skein::mqtt absl::statusor
-  DEPS skein::base skein::json skein::payload skein::routing absl::int128 absl::str_format absl::strings absl::time protobuf::libprotobuf)
+  DEPS skein::base skein::json skein::payload skein::routing absl::int128 absl::str_format absl::strings absl::time
+    nlohmann_json::nlohmann_json protobuf::libprotobuf)
 
 # SQL on one message, for the rules of connectors and the checks of shards.
 skein_library(rules UNIT adapters

@@ -6,7 +6,7 @@ skein_library(shard_core UNIT core
     topology/cluster_map.cc topology/definition_index.cc topology/node_queues.cc topology/node_routes.cc topology/recent_writes.cc
     kernel/access.cc kernel/ack_wait.cc kernel/client_entries.cc kernel/connection_table.cc kernel/departed_clients.cc
     kernel/incident_log.cc kernel/journal.cc kernel/mount.cc kernel/permissions.cc kernel/queue_budgets.cc kernel/queue_reader.cc
-    kernel/quota.cc kernel/seats.cc kernel/session_table.cc kernel/will_rules.cc
+    kernel/quota.cc kernel/seats.cc kernel/session_table.cc kernel/waiting_callers.cc kernel/will_rules.cc
     acks/ack_tracker.cc acks/dedup_window.cc
     retained/known_values.cc retained/outdated_topics.cc retained/retained_feed.cc retained/unfinished_publishes.cc
     queues/connector_holds.cc queues/delivery_ends.cc queues/portions.cc queues/qos0_upgrade.cc queues/queue_trimmer.cc

@@ -18,6 +18,7 @@ from mqtt_client import DEADLINE, Client
 from persistence import LASTING
 from secure import Certificates, SecureBroker, trusting
 from support.broker import Broker, free_port, wait_until
+from support.metrics import value
 from tenants import Tenant, config_of
 
 pytestmark = pytest.mark.asan
@@ -130,6 +131,41 @@ def test_a_device_answers_with_correlation_data(caller, subscriber, name):
         reply_to(device, device.take(), payload, [(wire.CONTENT_TYPE, "text/plain")])
         answer = caller.answer()
         assert (answer.status, answer.body, answer.headers["Content-Type"]) == (200, payload, "text/plain")
+
+
+@pytest.mark.parametrize("by_field", [False, True])
+def test_a_reply_goes_to_its_caller_and_not_to_all_who_wait(site, subscriber, name, by_field):
+    device, observer = subscriber(f"fleet/{name}/service"), subscriber(f"fleet/{name}/replies")
+    with contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(Caller(site.web, basic("backend", site.password))) for _ in range(20)]
+        for _ in range(2):  # the second time, with the subscriptions of the first
+            for number, each in enumerate(callers):
+                each.send(f"fleet/{name}/service?reply=fleet/{name}/replies&match=id&timeout=5m", b'{"id":%d}' % (number // 2))
+            requests = [device.take() for _ in callers]
+            before = value(site, "skeinmq_messages_total", direction="out", qos=0)
+            for request in requests:
+                if by_field:
+                    device.publish(f"fleet/{name}/replies", request.payload, qos=1)
+                else:
+                    reply_to(device, request, request.payload)
+                observer.take(payload=request.payload)
+            assert [json.loads(each.answer().body)["id"] for each in callers] == [number // 2 for number in range(20)]
+            deliveries = value(site, "skeinmq_messages_total", direction="out", qos=0) - before
+            assert deliveries <= 3 * len(requests), "two callers match, and a shard without either gives the reply to one of its own"
+
+
+def test_callers_of_one_device_get_their_own_receipts_and_any_reply(site, subscriber, name):
+    device = durable(subscriber, name)
+    with contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(Caller(site.web, basic("backend", site.password))) for _ in range(6)]
+        for number, each in enumerate(callers):
+            reply = f"&reply=fleet/{name}/replies&match=any" if number >= 3 else ""
+            each.send(f"fleet/{name}/commands?device={name}&timeout=5m{reply}", str(number).encode())
+        for request in [device.expect(wire.PUBLISH) for _ in callers]:
+            device.send(wire.ack(5, wire.PUBACK, request.packet_id, 0x80 if request.payload in (b"1", b"4") else 0))
+        assert [callers[number].answer().status for number in (0, 1, 2, 4)] == [200, 502, 200, 502]
+        device.publish(f"fleet/{name}/replies", b"done", qos=1)
+        assert [callers[number].answer().body for number in (3, 5)] == [b"done", b"done"]
 
 
 def test_a_message_that_was_retained_earlier_is_no_reply(caller, subscriber, name):

@@ -17,6 +17,8 @@ constexpr PacketId kPublishPacketId = 1;
 constexpr PacketId kSubscribePacketId = 2;
 constexpr PacketId kUnsubscribePacketId = 3;
 
+constexpr char kReceiptsCorrelation[] = "correlation_base64";  // a member of its JSON
+
 Response AnswerToPlainPublish(const Publication& message, bool matched) {
   nlohmann::json body = {{"no_subscriber", !matched}};
   if (!message.id.empty()) body["id"] = message.id;
@@ -32,13 +34,6 @@ Response AnswerWith(int status, const mqtt::MessagePtr& message, std::string_vie
 }
 
 }  // namespace
-
-ParsedMessage::ParsedMessage(mqtt::MessagePtr whole)
-    : message(std::move(whole)), members(message->payload()) {
-  const mqtt::Properties properties = mqtt::PropertiesOf(*message);
-  correlation = properties.correlation_data;
-  content_type = properties.content_type;
-}
 
 void KeptFilters::Use(const std::string& filter, std::string* packets) {
   std::erase(filters_, filter);
@@ -84,6 +79,20 @@ void Exchange::Subscribe(KeptFilters* kept) {
   add(call_.receipts);
   mqtt::EncodeSubscribe(packet, mqtt::ProtocolVersion::k5, &packets_);
   awaited_ = Awaited::kSuback;
+}
+
+std::vector<shard::ReplyKey> Exchange::KeysFor(size_t entry) const {
+  using Kind = shard::ReplyKey::Kind;
+  if (reads()) return {};
+  if (entry > 0 || !call_.reply)
+    return {{Kind::kMember, kReceiptsCorrelation, JsonText(nlohmann::json(Base64(request().id)))}};
+  std::vector<shard::ReplyKey> keys = {{Kind::kCorrelation, {}, request().id}};
+  if (call_.reply->field() == ReplyMatch::kAny) {
+    keys.push_back({Kind::kAny});
+  } else if (!call_.reply->field().empty()) {
+    keys.push_back({Kind::kMember, call_.reply->field(), call_.reply->value()});
+  }
+  return keys;
 }
 
 // With QoS 0 the broker tells an HTTP client only of a failure, and the PINGRESP follows that.
@@ -190,7 +199,7 @@ std::optional<Response> Exchange::OnReceipt(ParsedMessage* receipt) {
   const auto has = [receipt](const std::string& name, const std::string& value) {
     return receipt->members.TextOf(name) == JsonText(nlohmann::json(value));
   };
-  if (!has("correlation_base64", Base64(request().id)) || !has("topic", request().topic))
+  if (!has(kReceiptsCorrelation, Base64(request().id)) || !has("topic", request().topic))
     return std::nullopt;
   device_has_it_ = has("outcome", "acknowledged");
   if (device_has_it_ && call_.reply) return std::nullopt;

@@ -12,8 +12,11 @@
 
 #include "broker/mqtt/codec.h"
 #include "broker/server/http_listener/publish_call.h"
+#include "broker/shard/kernel/caller_transport.h"
 
 namespace skein::http {
+
+using shard::ParsedMessage;
 
 // The subscriptions of earlier requests stay, since each new one changes the routes of all nodes.
 class KeptFilters {
@@ -27,16 +30,6 @@ class KeptFilters {
   std::vector<std::string> filters_;  // the least recently used first
 };
 
-// A message with what has been parsed of it. All callers that get the message share one.
-struct ParsedMessage {
-  explicit ParsedMessage(mqtt::MessagePtr whole);
-
-  mqtt::MessagePtr message;  // the members below are views into it
-  std::string_view correlation;
-  std::string_view content_type;
-  JsonMembers members;
-};
-
 class Exchange {
  public:
   // Appends its packets to `packets`, which outlives it.
@@ -48,6 +41,8 @@ class Exchange {
   std::optional<Response> OnReadEnded();
   Response OnTimeout() const;
 
+  // See shard::CallerTransport.
+  std::vector<shard::ReplyKey> KeysFor(size_t entry) const;
   void OnRetained(const mqtt::MessagePtr& message);
 
   // Of the messages that it holds.

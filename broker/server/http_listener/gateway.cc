@@ -220,15 +220,15 @@ void Gateway::OnConnack(const mqtt::Frame& frame) {
   max_body_bytes_ = connack.properties.maximum_packet_size;
 }
 
+std::vector<shard::ReplyKey> Gateway::KeysFor(size_t entry) const {
+  return exchange_ ? exchange_->KeysFor(entry) : std::vector<shard::ReplyKey>();
+}
+
 // Between requests a message is discarded.
-size_t Gateway::Deliver(const mqtt::MessagePtr& message, std::any* parsed) {
-  if (!exchange_) return 0;
-  if (!parsed->has_value()) parsed->emplace<ParsedMessage>(message);
-  ParsedMessage* const shared = std::any_cast<ParsedMessage>(parsed);
-  const size_t before = shared->members.parsed_bytes();
-  if (const std::optional<Response> response = exchange_->OnMessage(message->topic(), shared))
+void Gateway::Deliver(std::string_view topic, ParsedMessage* message) {
+  if (!exchange_) return;
+  if (const std::optional<Response> response = exchange_->OnMessage(topic, message))
     Respond(*response);
-  return shared->members.parsed_bytes() - before;
 }
 
 void Gateway::DeliverRetained(const mqtt::MessagePtr& message) {
@@ -274,7 +274,7 @@ Gateway::Progress Gateway::Advance(TimeMs now) {
   if (deadline_ == kNever) deadline_ = now + (rested_ ? kIdleMs : patience_ms_);
   if (state_ == State::kClosing) return {output_.empty() ? Next::kEnd : Next::kGoOn, deadline_};
   return {state_ == State::kParse ? Next::kParse : Next::kGoOn,
-          idle ? std::min(deadline_, idle_until_) : deadline_};
+          idle ? std::min(deadline_, idle_until_) : deadline_, exchange_.has_value()};
 }
 
 void Gateway::OnDeadline() {

@@ -7,12 +7,12 @@
 // kIdleMs between requests.
 #pragma once
 
-#include <any>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/server/http_listener/emqx_api.h"
 #include "broker/server/http_listener/exchange.h"
@@ -40,7 +40,8 @@ class Gateway {
 
   // See shard::CallerTransport.
   Progress Advance(TimeMs now);
-  size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed);
+  std::vector<shard::ReplyKey> KeysFor(size_t entry) const;
+  void Deliver(std::string_view topic, ParsedMessage* message);
   void DeliverRetained(const mqtt::MessagePtr& message);
   void EndRead();
   bool Parse(const shard::CallerFormats& formats, int64_t* budget);

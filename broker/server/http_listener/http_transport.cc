@@ -19,8 +19,11 @@ class HttpTransport final : public shard::CallerTransport {
   Progress Advance(TimeMs now) override;
   void Shutdown() override;
 
-  size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed) override {
-    return gateway_.Deliver(message, parsed);
+  std::vector<shard::ReplyKey> KeysFor(size_t entry) const override {
+    return gateway_.KeysFor(entry);
+  }
+  void Deliver(std::string_view topic, ParsedMessage* message) override {
+    gateway_.Deliver(topic, message);
   }
   void DeliverRetained(const mqtt::MessagePtr& message) override {
     gateway_.DeliverRetained(message);

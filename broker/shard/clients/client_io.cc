@@ -48,7 +48,10 @@ ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
 
 void ClientIo::Release(Connection& connection) {
   backlogs_.Forget(connection);
-  if (connection.http) deadlines_.Forget(connection);
+  if (connection.http) {
+    deadlines_.Forget(connection);
+    connections_.waiting_callers.Forget(connection.slot);
+  }
   connection.out.Clear(connections_.chunks);
   wheel_.Cancel(&connection.timer);
   connections_.Free(connection);
@@ -340,6 +343,7 @@ bool ClientIo::Settle(Connection& connection) {
   using Next = CallerTransport::Progress::Next;
   if (!connection.open()) return true;
   const CallerTransport::Progress progress = connections_.CallerOf(connection).Advance(env_.now);
+  if (!progress.in_exchange) connections_.waiting_callers.Forget(connection.slot);
   if (progress.next == Next::kGoOn || progress.next == Next::kParse) {
     if (progress.next == Next::kParse) bodies_.Add(connection);
     deadlines_.Set(connection, progress.deadline);

@@ -94,6 +94,7 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
     if (tracing_.on()) [[unlikely]]
       TraceSubscribe(session, entry, reasons.back());
   }
+  if (connection.http) NoteWaitingCaller(connection, packet);
   std::string bytes;
   constexpr size_t kSubackFraming = 16;
   if (kSubackFraming + reasons.size() + flaw.size() > connection.maximum_packet_size) flaw.clear();
@@ -103,6 +104,13 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   if (reads) readers_.OnSuback(suback);
   for (const Granted& each : granted)
     replay_.Start(session, each.filter, each.replay, suback);
+}
+
+void SubscribeHandler::NoteWaitingCaller(const Connection& caller, const mqtt::Subscribe& packet) {
+  WaitingCallers& waiting = connections_.waiting_callers;
+  waiting.Forget(caller.slot);
+  for (size_t i = 0; i < packet.entries.size(); ++i)
+    waiting.Add(caller.slot, packet.entries[i].filter, connections_.CallerOf(caller).KeysFor(i));
 }
 
 void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::Grant& grant,
@@ -208,8 +216,9 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
       return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, LimitKey(*limit));
     }
     if (!session.readers().empty()) readers_.Remove(session, entry.filter);
+    const bool of_caller = session.connected() && connections_[session.connection].http;
     const routing::SubscriptionHandle handle =
-        subscriptions_.Add(entry.filter, session.slot(), options);
+        subscriptions_.Add(entry.filter, session.slot(), options, of_caller);
     filter = subscriptions_.filter(handle);
     session.subscriptions.emplace(filter, handle);
     session.subscription_bytes += static_cast<uint32_t>(entry.filter.size());

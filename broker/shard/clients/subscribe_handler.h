@@ -85,6 +85,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                              uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
   // Returns why the session may not have the filter. filter: with its tenant's prefix.
   std::optional<mqtt::ReasonCode> CheckFilter(session::Session& session, std::string_view filter);
+  void NoteWaitingCaller(const Connection& caller, const mqtt::Subscribe& packet);
   // See CallerTransport::EndRead().
   mqtt::ReasonCode ReadRetained(session::Session& caller, std::string_view topic);
   // Sets the wish's flaw if it refuses for a reason that the client may know.

@@ -5,15 +5,18 @@
 // caller's holder. Each connection with Connection::http has one. Thread: as net::Transport.
 #pragma once
 
-#include <any>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "broker/base/types.h"
+#include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/message.h"
 #include "broker/net/transport.h"
-#include "broker/rules/formats/formats.h"
+#include "broker/rules/json_members.h"
 
 namespace skein::shard {
 
@@ -21,6 +24,34 @@ namespace skein::shard {
 struct CallerFormats {
   rules::Formats all = {};
   std::string_view prefix = {};
+};
+
+// A message with what has been parsed of it. All callers that get the message share one.
+struct ParsedMessage {
+  explicit ParsedMessage(mqtt::MessagePtr whole)
+      : message(std::move(whole)), members(message->payload()) {
+    const mqtt::Properties properties = mqtt::PropertiesOf(*message);
+    correlation = properties.correlation_data;
+    content_type = properties.content_type;
+  }
+
+  mqtt::MessagePtr message;  // the members below are views into it
+  std::string_view correlation;
+  std::string_view content_type;
+  rules::JsonMembers members;
+};
+
+// A mark of the messages that a caller waits for. A message with Correlation Data has only the
+// mark of that kind.
+struct ReplyKey {
+  enum class Kind : uint8_t {
+    kCorrelation,  // its Correlation Data is `value`
+    kMember,       // the member `field` of its payload is `value`, as JSON
+    kAny,
+  };
+  Kind kind = Kind::kAny;
+  std::string_view field = {};
+  std::string value = {};
 };
 
 class CallerTransport : public net::Transport {
@@ -34,14 +65,18 @@ class CallerTransport : public net::Transport {
     };
     Next next = Next::kGoOn;
     TimeMs deadline = kNever;
+    bool in_exchange = false;  // false: the keys of KeysFor() have ended
   };
   // Call it after any other call that may have changed something, and at the last deadline.
   virtual Progress Advance(TimeMs now) = 0;
 
-  // Takes the place of a PUBLISH in Write(); the client subscribes only with QoS 0. `parsed` is
-  // empty for a message's first receiver, which leaves there what the others need not parse again.
-  // Returns the bytes of JSON that this call has parsed.
-  virtual size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed) = 0;
+  // A request subscribes to each filter that it waits on, also if the client has that subscription.
+  // Returns the keys for one entry of its SUBSCRIBE. A message without any of them may be withheld.
+  virtual std::vector<ReplyKey> KeysFor(size_t entry) const = 0;
+
+  // Takes the place of a PUBLISH in Write(); the client subscribes only with QoS 0. `topic` is as
+  // the caller's tenant sees it.
+  virtual void Deliver(std::string_view topic, ParsedMessage* message) = 0;
 
   // Goes on with the request's body, and subtracts the work from `budget`. The unit is the work for
   // a byte of text. Returns true if more is left.

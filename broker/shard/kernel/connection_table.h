@@ -15,6 +15,7 @@
 #include "broker/shard/kernel/env.h"
 #include "broker/shard/kernel/sockets.h"
 #include "broker/shard/kernel/uses.h"
+#include "broker/shard/kernel/waiting_callers.h"
 
 namespace skein::shard {
 
@@ -123,6 +124,7 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   }
   bool draining = false;  // the node is sending its clients away
   DrainPace drain_pace{env_.PartOf(env_.options.drain_rate)};
+  WaitingCallers waiting_callers{&env_.steps};
 
  private:
   clients::ClientSocket SocketOf(const Connection& connection) const {

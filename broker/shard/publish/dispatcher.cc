@@ -123,7 +123,7 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
     if (kept) feed_.NotePublished(*kept);
     publication.dedup = options.dedup;  // KnownValues notes what a correction must not repeat
   }
-  const bool sliced = fanout_.Match(*message);
+  const bool sliced = fanout_.Match(message);
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, nullptr);
   // What takes several commits needs a name, so that a crash in between doubles nothing.
@@ -175,7 +175,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     const std::optional<DropReason> reason = forwarder_.planner().WhyNoPromise(plan, *message);
     if (reason) return Refuse(*message, *reason, gate);
   }
-  const bool sliced = fanout_.Match(*message);
+  const bool sliced = fanout_.Match(message);
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, &plan);
   outcome.matched = plan.leaves() && !plan.only_streams;

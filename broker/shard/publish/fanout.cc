@@ -37,31 +37,62 @@ bool Fanout::AwaitsDisk() const {
 
 void Fanout::SetTaps(Taps taps) {
   taps_ = std::move(taps);
-  has_taps_ = !taps_.empty();
+  adjusts_ = has_callers_ || !taps_.empty();
   subscribed_ = true;
   last_list_.reset();
 }
 
-[[gnu::noinline]] void Fanout::MatchTaps(std::string_view topic) {
+// One caller always stays, so the message still has a subscriber.
+void Fanout::SelectCallers(const routing::Subscribers& all, const mqtt::MessagePtr& message,
+                           routing::Subscribers* selected) {
+  const size_t unkeyed = routing::CountUnkeyed(all);
+  selected->assign(all.begin(), all.begin() + unkeyed);
+  const routing::FilterId filter = subscriptions_.filter(all.back().handle);
+  std::vector<ConnectionSlot> callers;
+  connections_.waiting_callers.Find(subscriptions_.text(filter), message, env_.options.formats,
+                                    &callers);
+  for (const ConnectionSlot caller : callers) {
+    if (connections_[caller].session == kNoSession) continue;
+    const auto& own = sessions_[connections_[caller].session].subscriptions;
+    if (const auto found = own.find(filter); found != own.end())
+      selected->push_back(subscriptions_.At(found->second));
+  }
+  if (selected->size() == unkeyed) selected->push_back(all.back());
+  last_list_.reset();
+}
+
+[[gnu::noinline]] void Fanout::AdjustMatches(const mqtt::MessagePtr& message) {
   subscribed_ = !matches_.plain.empty();
+  for (size_t i = 0; i < matches_.plain.size(); ++i) {
+    const routing::Subscribers& list = *matches_.plain[i];
+    if (list.size() < 2 || !list[list.size() - 2].keyed) continue;
+    if (selected_.size() < matches_.plain.size()) selected_.resize(matches_.plain.size());
+    SelectCallers(list, message, &selected_[i]);
+    matches_.plain[i] = &selected_[i];
+  }
+  MatchTaps(message->topic());
+}
+
+void Fanout::MatchTaps(std::string_view topic) {
+  if (taps_.empty()) return;
   for (const uint32_t position : env_.definitions.Of(topic).streams) {
     const auto tap = taps_.find(env_.options.streams[position].name);
     if (tap != taps_.end()) matches_.plain.push_back(&tap->second);
   }
 }
 
-bool Fanout::Match(const mqtt::Message& message) {
-  const std::string_view topic = message.topic();
+bool Fanout::Match(const mqtt::MessagePtr& message) {
+  const std::string_view topic = message->topic();
   env_.steps += subscriptions_.Match(topic, &matches_);
-  if (has_taps_) [[unlikely]]
-    MatchTaps(topic);
+  if (adjusts_) [[unlikely]]
+    AdjustMatches(message);
   receivers_ = 0;
   for (const auto* list : matches_.plain)
     receivers_ += list->size();
   if (receivers_ == 0) return sliced_ = false;
   env_.steps += receivers_ / kReceiversAStep;
   const bool topic_busy = !job_topics_.empty() && job_topics_.contains(AsAbsl(topic));
-  sliced_ = (receivers_ > 1 && receivers_ > SliceOf(message)) || topic_busy;
+  sliced_ = (receivers_ > 1 && receivers_ > SliceOf(*message)) || topic_busy;
   if (sliced_ && !topic_busy) env_.stats.Hit(LimitHit::kFanoutSlice);
   return sliced_;
 }
@@ -399,7 +430,7 @@ Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cos
 
 Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost, const Session* own) {
   subscriptions_.Match(topic, &matches_);
-  if (has_taps_) MatchTaps(topic);
+  MatchTaps(topic);
   Fullness fullest = Fullness::kNone;
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {

@@ -7,6 +7,7 @@
 // wait, then the shard stops reading from publishers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -51,7 +52,7 @@ class Fanout final : public Module,
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
-  bool Match(const mqtt::Message& message);
+  bool Match(const mqtt::MessagePtr& message);
   // Gives the message to those that Match() found. If it takes longer, the asker is answered then,
   // with `unserved`. False: no subscriber wants it.
   bool Deliver(Publication* publication, const Asker& asker, const PartitionSet& unserved = {});
@@ -130,7 +131,11 @@ class Fanout final : public Module,
   // Needs a job.
   bool AwaitsDisk() const;
   void RunSomeJobs();
+  // Adds the streams to the matches, and removes the HTTP callers that wait for other messages.
+  void AdjustMatches(const mqtt::MessagePtr& message);
   void MatchTaps(std::string_view topic);
+  void SelectCallers(const routing::Subscribers& all, const mqtt::MessagePtr& message,
+                     routing::Subscribers* selected);
   routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost,
                                 const session::Session* own);
   routing::Fullness FullnessFor(const routing::SharedGroup& group, uint64_t cost,
@@ -168,8 +173,10 @@ class Fanout final : public Module,
   size_t receivers_ = 0;    // of the plain ones
   bool sliced_ = false;     // the same match
   bool subscribed_ = true;  // some of them are no streams
-  bool has_taps_ = false;
+  const bool has_callers_ = std::ranges::any_of(env_.options.listeners, &ListenerInfo::http);
+  bool adjusts_ = has_callers_;  // or there are taps
   Taps taps_;
+  std::vector<routing::Subscribers> selected_;  // they stand for lists of matches_
   TargetList merged_;
   uint64_t stamp_ = 0;
 

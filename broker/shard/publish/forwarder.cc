@@ -207,7 +207,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   }
   gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
                    mail.token != kNoToken && unserved.empty();
-  const bool sliced = fanout_.Match(*mail.message);
+  const bool sliced = fanout_.Match(mail.message);
   if (tracing_.on()) [[unlikely]]
     tracing_.NoteTaken(from, mail, fanout_.matches());
   Publication publication{mail.message, &gate};

@@ -155,13 +155,12 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
 [[gnu::noinline]] Sender::SendResult Sender::SendToCaller(Connection& connection,
                                                           const Publish& publish,
                                                           const mqtt::MessagePtr& own) {
-  constexpr size_t kJsonBytesAStep = 8;
-  if (parsed_.whole.get() != publish.message.get()) parsed_ = {publish.message, {}};
   CallerTransport& caller = connections_.CallerOf(connection);
   if (publish.retain) {  // a message that was retained earlier is never a reply
     caller.DeliverRetained(own);
   } else {
-    env_.steps += caller.Deliver(own, &parsed_.parts) / kJsonBytesAStep;
+    connections_.waiting_callers.WithParsed(
+        publish.message, [&](ParsedMessage* parsed) { caller.Deliver(own->topic(), parsed); });
   }
   env_.stats.bytes_out.Add(own->payload().size());
   connection.traffic.bytes_out += own->payload().size();

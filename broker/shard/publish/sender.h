@@ -6,7 +6,6 @@
 // PUBLISH; replies always go out, the shard stops reading from who does not read them.
 #pragma once
 
-#include <any>
 #include <string_view>
 
 #include "broker/mqtt/encode.h"
@@ -87,12 +86,6 @@ class Sender : private Uses<Env, ConnectionTable, SessionTable, Tracing> {
     mqtt::MessagePtr own;
   };
   Unmounted unmounted_;
-  // The last message for an HTTP caller, so that a fan-out parses it once.
-  struct Parsed {
-    mqtt::MessagePtr whole;
-    std::any parts;
-  };
-  Parsed parsed_;
 };
 
 }  // namespace skein::shard::publish

@@ -23,6 +23,27 @@ SubscriptionOptions Options(Qos qos, uint32_t identifier = 0) {
   return options;
 }
 
+TEST(SubscriptionTableTest, KeyedSubscribersStayBehindTheOthers) {
+  RandomTopics random(1);
+  SubscriptionTable table;
+  const FilterId filter = table.filter(table.Add("a", 0, {}));
+  std::vector<std::pair<SubscriptionHandle, SessionSlot>> added;
+  const auto is_keyed = [](SessionSlot session) { return session % 2 == 1; };
+  for (SessionSlot session = 1; session < 2'000; ++session) {
+    added.emplace_back(table.Add("a", session, {}, is_keyed(session)), session);
+    while (!added.empty() && random.Below(2) == 0) {
+      const auto gone = added.begin() + random.Below(static_cast<uint32_t>(added.size()));
+      table.Remove(gone->first);
+      added.erase(gone);
+    }
+    const Subscribers& list = table.members(filter);
+    for (size_t i = 0; i < list.size(); ++i)
+      ASSERT_EQ(is_keyed(list[i].session), i >= CountUnkeyed(list));
+    for (const auto& [handle, owner] : added)
+      ASSERT_EQ(table.session(handle), owner);
+  }
+}
+
 TEST(SubscriptionTableTest, KeepsOptions) {
   SubscriptionTable table;
   const SubscriptionOptions all = {Qos::kExactlyOnce, true, true, 2, 268'435'455};

@@ -70,8 +70,8 @@ class GatewayTest : public ::testing::Test {
     return mqtt::Message::Make({.topic = topic, .properties = properties, .payload = payload});
   }
   void Deliver(const std::string& topic, const std::string& payload, std::string_view id) {
-    std::any parsed;
-    gateway_->Deliver(MessageOf(topic, payload, id), &parsed);
+    ParsedMessage parsed(MessageOf(topic, payload, id));
+    gateway_->Deliver(topic, &parsed);
   }
   // Returns the number of slices.
   int ParseBody() {
@@ -253,8 +253,8 @@ TEST_F(GatewayTest, ALargeReplyIsWrittenFromItsMessageAndCounts) {
   Ask("reply=out&match=any");
   Puback();
   const mqtt::MessagePtr reply = MessageOf("out", std::string(100'000, 'x'));
-  std::any parsed;
-  gateway_->Deliver(reply, &parsed);
+  ParsedMessage parsed(reply);
+  gateway_->Deliver("out", &parsed);
   EXPECT_GT(gateway_->buffered_bytes(), 100'000U);
   EXPECT_THAT(Output(), EndsWith("Content-Length: 100000\r\n\r\n"));
   gateway_->OnSent(10);
@@ -265,12 +265,14 @@ TEST_F(GatewayTest, ALargeReplyIsWrittenFromItsMessageAndCounts) {
 
 TEST_F(GatewayTest, OnlyTheFirstCallerParsesAReply) {
   const mqtt::MessagePtr reply = MessageOf("out", R"({"a":1,"b":2})");
-  std::any parsed;
+  ParsedMessage parsed(reply);
   size_t bytes = 0;
   for (const auto& [field, matches] : {std::pair("a", false), {"b", true}, {"c", false}}) {
     Ask(std::string("reply=out&match=") + field, R"({"a":2,"b":2,"c":2})");
     Puback();
-    bytes += gateway_->Deliver(reply, &parsed);
+    const size_t before = parsed.members.parsed_bytes();
+    gateway_->Deliver("out", &parsed);
+    bytes += parsed.members.parsed_bytes() - before;
     EXPECT_EQ(!Output().empty(), matches) << field;
   }
   EXPECT_EQ(bytes, reply->payload().size());
