@@ -44,7 +44,7 @@ class ResultHead {
   Response ResponseWith(const ops::Type& type, const void* value, int success) const {
     Response response = response_;
     if (response.status == 0) response.status = success;
-    if (value != nullptr) response.body = ops::LineOf(ops::Write(type, value));
+    if (value != nullptr) response.body = ops::WriteLine(type, value);
     return response;
   }
 

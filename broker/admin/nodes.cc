@@ -6,12 +6,13 @@
 
 namespace skein::admin {
 
-PeerAnswers AddAnswersOfOthers(const ApiOptions& api, Request request, Response mine,
-                               int patience_ms) {
+std::string NameOfOwnNode(const ApiOptions& api) {
+  return api.node_name();
+}
+
+PeerAnswers AskOthersTheSame(const ApiOptions& api, Request request, int patience_ms) {
   request.patience_ms = patience_ms;
-  PeerAnswers all = api.peers == nullptr ? PeerAnswers() : api.peers->Ask(request);
-  all.answers.insert(all.answers.begin(), {api.node_name(), std::move(mine)});
-  return all;
+  return api.peers == nullptr ? PeerAnswers() : api.peers->Ask(request);
 }
 
 ops::Texts FailedOverNodes(const ApiOptions& api) {

@@ -47,7 +47,7 @@ using PartOf = typename PartOfOperation<Op>::Type;
 template <class T>
 struct NodeAnswer {
   std::string node;
-  Response response;
+  Response response;       // without a body if this node has succeeded
   std::optional<T> value;  // it is empty only after a refusal
 };
 
@@ -99,21 +99,28 @@ struct NodeAnswers {
 template <class Op>
 using PartsFor = NodeAnswers<PartOf<Op>>;
 
-// Returns this node's answer first, and then those of the others to the same request.
-PeerAnswers AddAnswersOfOthers(const ApiOptions& api, Request request, Response mine,
-                               int patience_ms);
+// These two need the whole ApiOptions, which this header lacks.
+std::string NameOfOwnNode(const ApiOptions& api);
+PeerAnswers AskOthersTheSame(const ApiOptions& api, Request request, int patience_ms);
 
 // Returns the offline members if other nodes serve all partitions, and else none. Call it before
 // the nodes are asked: an answer from before the failover lacks the failed node's sessions.
 ops::Texts FailedOverNodes(const ApiOptions& api);
 void RemoveNodes(const ops::Texts& removed, ops::Texts* nodes);
 
+// This node's part comes first.
 template <class Op>
 PartsFor<Op> GatherParts(const ApiOptions& api, const Call<Op>& call,
                          const Result<PartOf<Op>>& mine, int patience_ms = kUsualPatienceMs) {
   constexpr bool kOfOwners = std::is_same_v<typename Op::Nodes, ops::PartsOfOwners<PartOf<Op>>>;
   const ops::Texts failed_over = kOfOwners ? FailedOverNodes(api) : ops::Texts();
-  PartsFor<Op> parts(AddAnswersOfOthers(api, call.request, mine.ToResponse(), patience_ms));
+  PeerAnswers given = AskOthersTheSame(api, call.request, patience_ms);
+  // Writing this node's part and reading it again would take most of a long list's time.
+  const bool succeeded = mine.has_value() && mine.status() == 200;
+  if (!succeeded)
+    given.answers.insert(given.answers.begin(), {NameOfOwnNode(api), mine.ToResponse()});
+  PartsFor<Op> parts(std::move(given));
+  if (succeeded) parts.answers.insert(parts.answers.begin(), {NameOfOwnNode(api), {200}, *mine});
   RemoveNodes(failed_over, &parts.silent);
   return parts;
 }

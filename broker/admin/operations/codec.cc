@@ -36,53 +36,122 @@ bool IsEmpty(const Type& container, const void* value) {
 
 // --- writing ---
 
-Json JsonOf(const Type& type, const void* value);
+// Emit() describes a value to one of these two.
+class TreeSink {
+ public:
+  void Scalar(const auto& value) { Next() = value; }
+  void Key(std::string_view name) { member_ = &(*open_.back())[std::string(name)]; }
+  void Open(bool list) { open_.push_back(&(Next() = list ? Json::array() : Json::object())); }
+  void Close(bool /*list*/) { open_.pop_back(); }
 
-Json JsonOfContainer(const Type& type, const void* value) {
-  Json json = type.kind == Kind::kList  ? Json::array()
-              : type.kind == Kind::kMap ? Json::object()
-                                        : Json();
+  Json Take() { return std::move(root_); }
+
+ private:
+  Json& Next() {
+    if (open_.empty()) return root_;
+    return open_.back()->is_array() ? open_.back()->emplace_back() : *member_;
+  }
+
+  Json root_;
+  std::vector<Json*> open_;
+  Json* member_ = nullptr;
+};
+
+// An answer is not printed from a tree, which would take most of a long list's time. Each value is
+// followed by a comma, which a closing bracket replaces.
+class LineSink {
+ public:
+  void Scalar(std::nullptr_t) { line_.append("null,"); }
+  void Scalar(bool value) { line_.append(value ? "true," : "false,"); }
+  void Scalar(int64_t value) { absl::StrAppend(&line_, value, ","); }
+  void Scalar(uint64_t value) { absl::StrAppend(&line_, value, ","); }
+  void Scalar(double value) { Scalar(Json(value)); }
+  void Scalar(const Json& value) { line_.append(JsonText(value)).push_back(','); }
+  void Scalar(std::string_view text) {
+    for (const char each : text) {
+      if (each < ' ' || each > '~' || each == '"' || each == '\\') return Scalar(Json(text));
+    }
+    line_.append(1, '"').append(text).append("\",");
+  }
+  void Key(std::string_view name) {
+    Scalar(name);
+    line_.back() = ':';
+  }
+  void Open(bool list) { line_.push_back(list ? '[' : '{'); }
+  void Close(bool list) {
+    if (line_.back() == ',') line_.pop_back();
+    line_.append(list ? "]," : "},");
+  }
+
+  std::string Take() {
+    line_.back() = '\n';
+    return std::move(line_);
+  }
+
+ private:
+  std::string line_;
+};
+
+template <class Sink>
+void Emit(const Type& type, const void* value, Sink* sink);
+
+template <class Sink>
+void EmitContainer(const Type& type, const void* value, Sink* sink) {
+  const bool list = type.kind == Kind::kList;
+  const bool map = type.kind == Kind::kMap;
+  if (!list && !map && IsEmpty(type, value)) return sink->Scalar(nullptr);
+  if (list || map) sink->Open(list);
   type.for_each(value, [&](const std::string& key, void* element) {
-    Json& place = json.is_array() ? json.emplace_back() : json.is_object() ? json[key] : json;
-    place = JsonOf(type.element(), element);
+    if (map) sink->Key(key);
+    Emit(type.element(), element, sink);
   });
-  return json;
+  if (list || map) sink->Close(list);
 }
 
-Json JsonOfObject(const Type& type, const void* object) {
-  Json json = Json::object();
+template <class Sink>
+void EmitObject(const Type& type, const void* object, Sink* sink) {
+  sink->Open(/*list=*/false);
   for (const Field& field : type.fields) {
     const void* const member = MemberOf(field, object);
     if (IsOptional(field.type()) && IsEmpty(field.type(), member)) continue;
     if (type.usage != Usage::kAnswer && HasDefault(type, field, object)) continue;
-    json[std::string(field.name)] = JsonOf(field.type(), member);
+    sink->Key(field.name);
+    Emit(field.type(), member, sink);
   }
-  return json;
+  sink->Close(/*list=*/false);
+}
+
+template <class Sink>
+void Emit(const Type& type, const void* value, Sink* sink) {
+  switch (type.kind) {
+    case Kind::kBool:
+      return sink->Scalar(*static_cast<const bool*>(value));
+    case Kind::kSigned:
+      return sink->Scalar(static_cast<int64_t>(type.get(value)));
+    case Kind::kUnsigned:
+      return sink->Scalar(type.get(value));
+    case Kind::kNumber:
+      return sink->Scalar(*static_cast<const double*>(value));
+    case Kind::kText:
+      return sink->Scalar(std::string_view(*static_cast<const std::string*>(value)));
+    case Kind::kEnum:
+      return sink->Scalar(type.get(value) < type.names.size() ? type.names[type.get(value)]
+                                                              : kUnknownName);
+    case Kind::kTime:
+      return sink->Scalar(std::string_view(TimeText(static_cast<const Time*>(value)->ms)));
+    case Kind::kAny:
+      return sink->Scalar(static_cast<const Any*>(value)->json());
+    case Kind::kObject:
+      return EmitObject(type, value, sink);
+    default:
+      return EmitContainer(type, value, sink);
+  }
 }
 
 Json JsonOf(const Type& type, const void* value) {
-  switch (type.kind) {
-    case Kind::kBool:
-      return *static_cast<const bool*>(value);
-    case Kind::kSigned:
-      return static_cast<int64_t>(type.get(value));
-    case Kind::kUnsigned:
-      return type.get(value);
-    case Kind::kNumber:
-      return *static_cast<const double*>(value);
-    case Kind::kText:
-      return *static_cast<const std::string*>(value);
-    case Kind::kEnum:
-      return type.get(value) < type.names.size() ? type.names[type.get(value)] : kUnknownName;
-    case Kind::kTime:
-      return TimeText(static_cast<const Time*>(value)->ms);
-    case Kind::kAny:
-      return static_cast<const Any*>(value)->json();
-    case Kind::kObject:
-      return JsonOfObject(type, value);
-    default:
-      return JsonOfContainer(type, value);
-  }
+  TreeSink tree;
+  Emit(type, value, &tree);
+  return tree.Take();
 }
 
 // --- reading ---
@@ -286,6 +355,12 @@ Nullable<Time> TimeOrNull(TimeMs time) {
 
 Any Write(const Type& type, const void* value) {
   return Any(JsonOf(type, value));
+}
+
+std::string WriteLine(const Type& type, const void* value) {
+  LineSink line;
+  Emit(type, value, &line);
+  return line.Take();
 }
 
 std::string LineOf(const Any& value) {

@@ -16,6 +16,7 @@ namespace skein::ops {
 
 // These work on a value of that type.
 Any Write(const Type& type, const void* value);
+std::string WriteLine(const Type& type, const void* value);  // as LineOf(Write())
 absl::Status Read(const Type& type, const Json& json, void* value);
 absl::Status ReadText(const Type& type, std::string_view text, void* value);
 using TextVisitor = absl::FunctionRef<void(Holds holds, std::string* text)>;
@@ -37,7 +38,7 @@ Any ToAny(const T& value) {
 
 template <class T>
 std::string Encode(const T& value) {
-  return LineOf(ToAny(value));
+  return WriteLine(TypeOf<T>(), &value);
 }
 
 template <class T>

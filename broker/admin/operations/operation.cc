@@ -41,7 +41,7 @@ admin::Request MakeRequest(const Signature& operation, const void* parameters, c
         request.query.emplace(field.name, text);
     }
   }
-  if (&operation.body != &TypeOf<None>()) request.body = LineOf(Write(operation.body, body));
+  if (&operation.body != &TypeOf<None>()) request.body = WriteLine(operation.body, body);
   return request;
 }
 

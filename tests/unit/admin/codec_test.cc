@@ -57,6 +57,18 @@ TEST(CodecTest, AnAnswerHasItsNullsAndLacksItsEmptyOptionals) {
   EXPECT_EQ(Encode(Decode<Sample>(text).value()), text);
 }
 
+TEST(CodecTest, ALineIsWhatTheLibraryPrintsOfTheTree) {
+  Sample sample;
+  EXPECT_EQ(Encode(sample), LineOf(ToAny(sample)));
+  for (const std::string text : {"", ",", "a\"b", "a\\b", "\n", "\x7f", "\xc3\xa4", "\xff"}) {
+    sample.note = text;
+    sample.times[text] = {};
+    EXPECT_EQ(Encode(sample), LineOf(ToAny(sample)));
+  }
+  EXPECT_EQ(Encode(std::vector{-1, 2}), "[-1,2]\n");
+  EXPECT_EQ(Encode(std::vector{1.0, 0.25}), "[1.0,0.25]\n");
+}
+
 TEST(CodecTest, AFieldThatAnAnswerLacksIsUnknownOrAnErrorButNeverZero) {
   EXPECT_FALSE(Decode<Sample>(R"({"count":1,"next":null,"times":{},"later":1})").value().note);
   EXPECT_EQ(ErrorIn<Sample>(R"({"next":null,"times":{}})"), "count: is missing");
