@@ -295,6 +295,12 @@ class ScriptsTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"2 nodes +[1-9].* us of CPU.* gain")
 
+    def test_the_wide_benchmark_prints_a_ratio_for_each_case(self):
+        cases = ["a job; streams", "access rules for users", "online/+; deleted", "replayed", "waiting callers", "offline clients"]
+        done = self.script("wide.py", "--scale", "0.01", "--rounds", "1", *(f"--only={case}" for case in cases))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(len(re.findall(r"\| \d+\.\d \|$", done.stdout, re.MULTILINE)), 8, done.stdout)
+
     def test_a_broker_that_still_gets_faster_has_no_figure(self):
         import fleet
         costs = mock.Mock(side_effect=[fleet.Failure("cold"), 400, 200, 105, 100, 108, 101, 50])
