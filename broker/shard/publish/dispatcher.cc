@@ -117,7 +117,7 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
     outcome.retained_full = retained_.OnPublish(ToRetain(message, gate, options), &unopened) == 0;
     publication.dedup = options.dedup;  // a correction must not repeat such a message
   }
-  const bool sliced = fanout_.Match(*message);
+  const bool sliced = fanout_.Match(message);
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, nullptr);
   // What takes several commits needs a name, so that a crash in between doubles nothing.
@@ -168,7 +168,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     const std::optional<DropReason> reason = forwarder_.planner().WhyNoPromise(plan, *message);
     if (reason) return Refuse(*message, *reason, gate);
   }
-  Passage passage{message, options, plan, gate, options.number, fanout_.Match(*message)};
+  Passage passage{message, options, plan, gate, options.number, fanout_.Match(message)};
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, &plan);
   passage.outcome.matched = plan.leaves() && !plan.only_streams;
@@ -361,7 +361,7 @@ void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Pla
   tracing_.Published(env_.now, message);
   if (!tracing_.follows()) return;
   if (auth::IsDeadLetterTopic(message.topic())) tracing_.NoteDeadLetter(message);
-  if (env_.options.stamps.Cover(message.topic()))
+  if (env_.definitions.Of(message.topic()).stamps.covered())
     tracing_.NoteStep(trace::Step::kStamped, message, {.why = stamps::Describe(message)});
   std::vector<ShardAddress> others;
   if (plan != nullptr) {

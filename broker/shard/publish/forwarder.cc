@@ -204,7 +204,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
     gate.lsn = std::max(gate.lsn, retained_.OnForwarded(from, mail, unserved));
   gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
                    mail.token != kNoToken && unserved.empty();
-  const bool sliced = fanout_.Match(*mail.message);
+  const bool sliced = fanout_.Match(mail.message);
   if (tracing_.on()) [[unlikely]]
     tracing_.NoteTaken(from, mail, fanout_.matches());
   Publication publication{mail.message, &gate};
