@@ -7,13 +7,13 @@ skein_library(admin UNIT admin
     connectors/connectors.cc connectors/sql_trials.cc
     definitions/definition_rollout.cc definitions/definitions.cc
     http/gzip.cc http/http_connection.cc http/http_server.cc http/http_text.cc http/request_turns.cc http/static_files.cc
-    messages/live_messages.cc messages/payload_viewer.cc messages/publish.cc messages/publish_body.cc
+    messages/live_messages.cc messages/payload_numbers.cc messages/payload_viewer.cc messages/publish.cc messages/publish_body.cc
     operations/codec.cc operations/openapi.cc operations/operation.cc operations/types.cc
     queues/job_pages.cc queues/job_sources.cc queues/queue_survey.cc queues/queues.cc
     settings/backups.cc settings/settings.cc
     sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc
     stored/dead_letters.cc stored/message_walk.cc stored/pending.cc stored/retained.cc
-    stored/session_queues.cc stored/session_source.cc stored/streams.cc
+    stored/series_builder.cc stored/session_queues.cc stored/session_source.cc stored/streams.cc
     tenants/tenant_tokens.cc tenants/tenants.cc
     traces/explain.cc traces/traces.cc
     users/rotations.cc users/user_batch.cc users/user_import.cc users/user_values.cc users/user_writer.cc users/users.cc

@@ -6,7 +6,7 @@ from admin_document import api
 from definitions import DEFINITIONS, apply, listed, wait_for_catalog
 from mqtt_client import DEADLINE
 from mqtt_wire import PUBLISH
-from streams import ALL, MESSAGES, READINGS, REPLAYS, served, write
+from streams import ALL, MESSAGES, READINGS, REPLAYS, SERIES, served, write
 from support.broker import wait_until
 
 UNSPECIFIED_ERROR = 0x80
@@ -64,6 +64,7 @@ def read_and_replay(cluster, node):
         assert [row["messages"] for row in api(each, "/api/v1/streams")["streams"]] == [3]
         first = api(each, MESSAGES, limit=2)
         assert [row["id"] for row in first["messages"] + api(each, MESSAGES, cursor=first["next"])["messages"]] == ["1", "2", "3"]
+        assert [(row["count"], row["min"], row["max"]) for row in api(each, SERIES, points=1)["points"]] == [(3, 0, 2)]
         for method, repeated in (("POST", 409), ("DELETE", 404)):
             query = {"into": "queue/refill", **({"since": "earliest"} if method == "POST" else {})}
             api(each, REPLAYS, method, **query)

@@ -13,6 +13,7 @@ READINGS = {"name": "readings", "from": ["fleet/+/telemetry"], "max_bytes": "64M
 CONFIG = json.dumps({"streams": [READINGS]})
 ALL = "fleet/+/telemetry"
 MESSAGES = "/api/v1/streams/readings/messages"
+SERIES = "/api/v1/streams/readings/series"
 REPLAYS = "/api/v1/streams/readings/replays"
 
 

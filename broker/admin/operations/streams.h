@@ -93,6 +93,60 @@ struct ListStreamMessages : Operation {
   using Answer = StreamMessages;
 };
 
+struct SeriesChoice {
+  SKEIN_REQUEST(SeriesChoice);
+  SKEIN_FIELD(std::string, topic, "Default: that of the newest message with a number.");
+  SKEIN_FIELD(std::string, field,
+              "A path in JSON such as motor.rpm, a Sparkplug metric, or `value` for a plain "
+              "number. Default: the first by name in that message.");
+  SKEIN_FIELD_OR(size_t, points, 300, "The period is divided into at most so many steps.",
+                 {.least = 1, .most = kMostRows});
+};
+
+struct SeriesPoint {
+  SKEIN_OBJECT(SeriesPoint, "The readings of one step.");
+  SKEIN_FIELD(Time, first_at);
+  SKEIN_FIELD(Time, last_at);
+  SKEIN_FIELD(uint64_t, count);
+  SKEIN_FIELD(double, min);
+  SKEIN_FIELD(double, max);
+  SKEIN_FIELD(double, mean);
+};
+
+struct StreamSeries : Page {
+  SKEIN_OBJECT(StreamSeries, "The figures and lists are of this page.");
+  SKEIN_FIELD(Time, since, "Where the first step begins.");
+  SKEIN_FIELD(Time, until);
+  SKEIN_FIELD(int64_t, step_ms);
+  SKEIN_FIELD(uint64_t, messages, "That match `filter`, with or without a number.");
+  SKEIN_FIELD(Texts, topics, "Up to 100 of their topics.");
+  SKEIN_FIELD(Nullable<std::string>, topic, "Of the points. null: no message had a number.");
+  SKEIN_FIELD(Texts, fields, "Up to 100 numeric fields of that topic.");
+  SKEIN_FIELD(Nullable<std::string>, field, "Of the points.");
+  SKEIN_FIELD(std::vector<SeriesPoint>, points,
+              "The oldest first. A step without a reading has none.");
+  SKEIN_INHERIT(Page);
+};
+
+struct GetStreamSeries : Operation {
+  SKEIN_OPERATION(
+      GetStreamSeries, .method = "GET", .path = "/api/v1/streams/{name}/series", .tag = "messages",
+      .summary = "The minimum, maximum and mean of a number over time",
+      .description =
+          "For each page, the node reads for about half a second, the newest messages first. Ask "
+          "for the next page with the answer's `since`, `until`, `topic` and `field`. Several "
+          "pages can have a point of the same step.",
+      .statuses = {{404}});
+  struct Parameters : OfStream, StreamPeriod, SeriesChoice {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(std::optional<std::string>, filter, "Only topics that match this topic filter.");
+    SKEIN_FIELD(std::string, cursor, "`next` of the page before.");
+    SKEIN_INHERIT(OfStream, StreamPeriod, SeriesChoice);
+  };
+  using Nodes = PartsOf<StreamSeries>;
+  using Answer = StreamSeries;
+};
+
 struct OfStreamReplay {
   SKEIN_REQUEST(OfStreamReplay);
   SKEIN_FIELD(std::string, name);

@@ -1,9 +1,11 @@
-// Lists streams and their messages, and begins and ends replays.
+// Lists streams, their messages and their numbers, and begins and ends replays.
 //
 // Purpose: what is below /api/v1/streams; any node answers for the whole cluster. Thread: any of
 // the API's.
 #include "broker/admin/operations/streams.h"
 
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <string>
 #include <utility>
@@ -12,11 +14,14 @@
 #include "absl/time/clock.h"
 #include "broker/admin/api.h"
 #include "broker/admin/cluster/node.h"
+#include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/nodes.h"
 #include "broker/admin/stored/message_walk.h"
 #include "broker/admin/stored/owner.h"
 #include "broker/admin/stored/routes.h"
+#include "broker/admin/stored/series_builder.h"
 #include "broker/admin/stored/stored_messages.h"
+#include "broker/base/steady_now.h"
 #include "broker/base/typed_text.h"
 #include "broker/session/connector_ids.h"
 
@@ -24,6 +29,8 @@ namespace skein::admin {
 namespace {
 
 constexpr char kNoStreams[] = "this node has no streams";
+constexpr char kWrongStreamCursor[] = "cursor: not one of this API's";
+constexpr char kWrongStreamFilter[] = "filter: a topic filter, as plant/+/temp";
 
 // "connector/NAME" is the session "$connector/NAME".
 absl::StatusOr<std::string> TargetOfReplay(const std::string& into) {
@@ -97,8 +104,7 @@ Result<ops::StreamMessages> ListOwnStreamMessages(const ApiOptions& api,
   ASSIGN_OR_RETURN(const auto period, ReadPeriod(asked));
   const uint64_t only = ParseDigits(asked.id.value_or("")).value_or(0);
   if (asked.id && only == 0) return Fail(400, "id: the sequence of a message");
-  if (!asked.cursor.empty() && !ParseDigits(asked.cursor))
-    return Fail(400, "cursor: not one of this API's");
+  if (!asked.cursor.empty() && !ParseDigits(asked.cursor)) return Fail(400, kWrongStreamCursor);
   if (api.stored == nullptr) return Fail(404, kNoStreams);
   const auto read = [&](const std::string& after, size_t most) -> absl::StatusOr<MessageBatch> {
     if (after == asked.cursor) most = asked.id ? 1 : asked.limit + 1;
@@ -128,6 +134,54 @@ Result<ops::StreamMessages> ListOwnStreamMessages(const ApiOptions& api,
   return answer;
 }
 
+// Steps need a period with two ends: `latest` becomes now, and `earliest` the oldest message.
+absl::StatusOr<shard::streams::LookQuery> QueryOfSeries(
+    const ApiOptions& api, const ops::GetStreamSeries::Parameters& asked) {
+  constexpr uint32_t kBatchMessages = 4'000;
+  ASSIGN_OR_RETURN(auto period, ReadPeriod(asked));
+  if (asked.filter) {
+    RETURN_IF_ERROR(CheckMessageFilter(*asked.filter, kWrongStreamFilter));
+  }
+  if (!asked.cursor.empty() && !ParseDigits(asked.cursor))
+    return absl::InvalidArgumentError(kWrongStreamCursor);
+  if (api.stored == nullptr) return absl::NotFoundError(kNoStreams);
+  if (period.until == kNever) period.until = absl::ToUnixMillis(absl::Now());
+  if (period.since == 0) {
+    ASSIGN_OR_RETURN(const StreamsReport report, api.stored->SurveyStreams());
+    const auto found = std::ranges::find(report.served, asked.name, &shard::streams::Figures::name);
+    if (found != report.served.end()) period.since = found->oldest_at;
+  }
+  return shard::streams::LookQuery{.filter = asked.filter.value_or(""),
+                                   .since = std::min(period.since, period.until),
+                                   .until = period.until,
+                                   .backwards = true,
+                                   .after = ParseDigits(asked.cursor).value_or(0),
+                                   .limit = kBatchMessages};
+}
+
+Result<ops::StreamSeries> ReadOwnSeries(const ApiOptions& api,
+                                        const Call<ops::GetStreamSeries>& call) {
+  ASSIGN_OR_RETURN(auto query, QueryOfSeries(api, call.parameters));
+  SeriesBuilder builder(call.parameters, query.since, query.until, FormatsOfNode(api));
+  const TimeMs deadline = SteadyNow() + MessageWalk::kMostWalkMs;
+  bool more = true;
+  do {
+    ASSIGN_OR_RETURN(const auto look, api.stored->ReadStream(call.parameters.name, query));
+    // Decoding a whole batch may take too long, so a page can end at any message.
+    auto each = look->messages.begin();
+    while (each != look->messages.end()) {
+      builder.Add(*(each++)->message);
+      if (SteadyNow() >= deadline) break;
+    }
+    const bool whole = each == look->messages.end();
+    query.after = whole ? look->read_to : std::prev(each)->sequence;
+    more = !whole || !look->end;
+  } while (more && SteadyNow() < deadline);
+  ops::StreamSeries series = std::move(builder).Finish();
+  if (more) series.next = std::to_string(query.after);
+  return series;
+}
+
 Result<ops::StreamReplayOrder> BeginOwnReplay(const ApiOptions& api,
                                               const Call<ops::ReplayStream>& call) {
   const ops::ReplayStream::Parameters& asked = call.parameters;
@@ -135,7 +189,7 @@ Result<ops::StreamReplayOrder> BeginOwnReplay(const ApiOptions& api,
   session::StreamReader replay{.stream = asked.name, .filter = asked.filter.value_or("")};
   ASSIGN_OR_RETURN(replay.replay, ReadPeriod(asked));
   if (asked.filter) {
-    RETURN_IF_ERROR(CheckMessageFilter(replay.filter, "filter: a topic filter, as plant/+/temp"));
+    RETURN_IF_ERROR(CheckMessageFilter(replay.filter, kWrongStreamFilter));
   }
   if (!asked.since) return Fail(400, "since: it is required; `earliest` replays everything");
   if (api.stored == nullptr) return Fail(404, kNoStreams);
@@ -161,6 +215,7 @@ void AddOwnersRoute(const ApiOptions& api, Router* router) {
 void AddStreamRoutes(const ApiOptions& api, Router* router) {
   router->Add<ops::ListStreams>(&api, ListOwnStreams, ListAllStreams);
   AddOwnersRoute<ops::ListStreamMessages, ListOwnStreamMessages>(api, router);
+  AddOwnersRoute<ops::GetStreamSeries, ReadOwnSeries>(api, router);
   AddOwnersRoute<ops::ReplayStream, BeginOwnReplay>(api, router);
   AddOwnersRoute<ops::CancelStreamReplay, CancelOwnReplay>(api, router);
 }
