@@ -1,7 +1,7 @@
 // A real broker for tests of the page, with three tokens and four listeners.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,9 +12,16 @@ export const TOKEN = "0123456789abcdef0123456789abcdef";
 export const READ_TOKEN = "read-0123456789abcdef0123456789abcdef";
 export const USERS_TOKEN = "users-0123456789abcdef0123456789abcdef";
 
+// The environment of a process whose clock is so many seconds behind.
+function clockBehind(seconds) {
+  const library = readdirSync("/usr/lib").map((folder) => `/usr/lib/${folder}/faketime/libfaketimeMT.so.1`).find(existsSync);
+  assert.ok(library, "libfaketime is not installed");
+  return { LD_PRELOAD: library, FAKETIME: `-${seconds}s`, FAKETIME_DONT_FAKE_MONOTONIC: "1" };
+}
+
 export class Broker {
-  // more: further lines of its configuration.
-  constructor(more = []) {
+  // more: further lines of its configuration. secondsAgo: its clock is so far behind.
+  constructor(more = [], secondsAgo = 0) {
     this.folder = mkdtempSync(join(tmpdir(), "skeinmq-dashboard-"));
     const token = join(this.folder, "token");
     const config = join(this.folder, "broker.yaml");
@@ -30,9 +37,13 @@ export class Broker {
       '  - {url: "tcp://127.0.0.1:0", name: closed, allow_anonymous: false}',
       '  - {url: "tcp://127.0.0.1:0", name: fleet, authentication: [fleet]}', ...more, "",
     ].join("\n"));
-    const log = openSync(this.logFile(), "a");
-    const options = { stdio: ["ignore", log, log] };
-    this.process = spawn(process.env.SKEINMQD, ["--config", config, "--shards", "2"], options);
+    this.start(secondsAgo);
+  }
+
+  start(secondsAgo) {
+    const log = openSync(this.logFile(), "w");
+    const options = { stdio: ["ignore", log, log], env: { ...process.env, ...(secondsAgo ? clockBehind(secondsAgo) : {}) } };
+    this.process = spawn(process.env.SKEINMQD, ["--config", join(this.folder, "broker.yaml"), "--shards", "2"], options);
     this.ended = new Promise((resolve) => this.process.once("exit", resolve));
   }
 
@@ -60,6 +71,13 @@ export class Broker {
   }
   ask(path, method = "GET", body = undefined) {
     return fetch(`${this.url}/api/v1/${path}`, { method, body, headers: { Authorization: `Bearer ${TOKEN}` } });
+  }
+  // It keeps its data, and gets new ports.
+  async restart(secondsAgo = 0) {
+    this.process.kill("SIGTERM");
+    assert.equal(await this.ended, 0, this.log());
+    this.start(secondsAgo);
+    await this.ready();
   }
   async stop() {
     this.process.kill("SIGTERM");

@@ -16,13 +16,14 @@ export async function looksRight(visit, name) {
   await visit.page.setViewportSize(LAPTOP);
 }
 
-// more: further lines of the node's configuration.
-export function oneNode(more = []) {
-  const broker = new Broker(more);
+// more and secondsAgo: see Broker. prepare: runs before the browser starts.
+export function oneNode(more = [], { secondsAgo, prepare } = {}) {
+  const broker = new Broker(more, secondsAgo);
   const clients = [];
   let browser;
   before(async () => {
     await broker.ready();
+    await prepare?.();
     browser = await startBrowser();
   });
   afterEach(() => Promise.all(browser.contexts().map((context) => context.close()))); // those of a test that has failed

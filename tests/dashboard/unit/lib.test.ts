@@ -11,7 +11,8 @@ import { lacksPast, NO_HISTORY, remember, SAMPLES, samplesOfDay } from "../../..
 import { addRows, MAX_MESSAGES, MAX_TOPICS } from "../../../broker/admin/dashboard/src/lib/live";
 import { asHex, asJson, asText, bestView, decodeBase64, preview } from "../../../broker/admin/dashboard/src/lib/payload";
 import { rootOf } from "../../../broker/admin/dashboard/src/lib/place";
-import { linesOf, rangeOf } from "../../../broker/admin/dashboard/src/lib/plot";
+import { gapOfPoints, linesOf, rangeOf } from "../../../broker/admin/dashboard/src/lib/plot";
+import { withPage } from "../../../broker/admin/dashboard/src/lib/series";
 import { rateOf, ratesOfAll, ratesOfNode, worstLatency } from "../../../broker/admin/dashboard/src/lib/rates";
 import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/route";
 import { commandTopic, filtersInStream, filtersOfDevice, forAllDevices } from "../../../broker/admin/dashboard/src/lib/device_topics";
@@ -297,6 +298,19 @@ test("plots take plain numbers and the numeric fields of JSON", () => {
   assert.deepEqual(plotted("-2.5", "", "on", "1.2.3", "21 °C", "0"), [["value", [0, 21, -2.5]]]);
   assert.deepEqual(plotted('{"a":{"b":[7]},"c":"8","d":null,"iccid":8949000000012345678}'), [["a.b.0", [7]], ["c", [8]]]);
   assert.deepEqual([rangeOf([-3, 4]), rangeOf([5, 5])], [[-3, 4], [4, 6]]);
+});
+
+test("a series joins the step that two pages share, and its gaps follow from the usual distance of readings", () => {
+  const at = (second: number) => new Date(second * 1000).toISOString();
+  const point = (first: number, last: number, count: number, mean: number) =>
+    ({ first_at: at(first), last_at: at(last), count, min: mean - 1, max: mean + 1, mean });
+  const page = (topic: string, ...points: ReturnType<typeof point>[]) =>
+    ({ since: at(0), until: at(600), step_ms: 60_000, messages: 5, topics: [topic], fields: [], points }) as never;
+  const joined = withPage(page("b", point(90, 110, 3, 10), point(500, 500, 1, 0)), page("a", point(0, 50, 6, 0), point(60, 60, 1, 20)));
+  assert.deepEqual([joined.messages, joined.topics, joined.points.length], [10, ["a", "b"], 3]);
+  assert.deepEqual(joined.points[1], { first_at: at(60), last_at: at(110), count: 4, min: 9, max: 21, mean: 12.5 });
+  assert.equal(gapOfPoints([point(0, 50, 6, 0), point(500, 500, 1, 0), point(900, 900, 1, 0)]), 30_000);
+  assert.equal(gapOfPoints([point(0, 0, 1, 0), point(600, 600, 1, 0), point(1200, 1200, 1, 0), point(9000, 9000, 1, 0)]), 1_800_000);
 });
 
 test("recent loss is counted by reason, and old loss is not", () => {

@@ -1,4 +1,7 @@
 // The numbers in a topic's payloads, as lines over time. Pure.
+//
+// The node finds the numbers of a stream's messages by the same rules, in payload_numbers.cc.
+import type { SeriesPoint } from "./api_types";
 import type { ShownMessage } from "./live";
 import { asText, decodeBase64 } from "./payload";
 import { labelOf, metricsOf, type Birth } from "./sparkplug";
@@ -47,10 +50,32 @@ export function linesOf(messages: ShownMessage[], birth?: Birth): Map<string, Li
   return lines;
 }
 
-// The distance of readings beyond which the device was silent: three times the usual one. times: the oldest first.
+// The distance of readings beyond which the device was silent: three times the usual one.
+function gapOfDistances(distances: [ms: number, times: number][]): number {
+  let rest = distances.reduce((sum, [, times]) => sum + times, 0) / 2;
+  const median = distances.sort(([a], [b]) => a - b).find(([, times]) => (rest -= times) <= 0);
+  return Math.max(MIN_GAP_MS, 3 * (median?.[0] ?? 0));
+}
+
+// times: the oldest first.
 export function gapOf(times: number[]): number {
-  const distances = times.slice(1).map((time, index) => time - (times[index] ?? 0)).sort((a, b) => a - b);
-  return Math.max(MIN_GAP_MS, 3 * (distances[Math.floor((distances.length - 1) / 2)] ?? 0));
+  return gapOfDistances(times.slice(1).map((time, index) => [time - (times[index] ?? 0), 1]));
+}
+
+// The readings of a point are taken to be evenly spaced.
+export function gapOfPoints(points: SeriesPoint[]): number {
+  const distances: [number, number][] = [];
+  points.forEach(({ first_at, last_at, count }, index) => {
+    const before = points[index - 1];
+    if (before) distances.push([Date.parse(first_at) - Date.parse(before.last_at), 1]);
+    if (count > 1) distances.push([(Date.parse(last_at) - Date.parse(first_at)) / (count - 1), count - 1]);
+  });
+  return gapOfDistances(distances);
+}
+
+// Rounded to about a hundredth of what the readings differ by.
+export function meanOf({ min, max, mean }: SeriesPoint): number {
+  return min === max ? min : Number(mean.toFixed(Math.min(20, Math.max(0, 2 - Math.floor(Math.log10(max - min))))));
 }
 
 // From the lowest value to the highest, so that small changes of a large value are visible.

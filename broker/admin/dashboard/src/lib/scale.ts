@@ -18,14 +18,15 @@ export interface Span {
   name: string;
   ms: number;
   gapMs: number;
+  end?: number; // the time at the right edge; default: that of the newest sample
 }
 
 export const LIVE_SPAN: Span = { name: "3 min", ms: WINDOW_MS, gapMs: GAP_MS };
 export const SPANS: Span[] = [LIVE_SPAN, { name: "1 h", ms: 3_600_000, gapMs: 150_000 }, { name: "24 h", ms: 86_400_000, gapMs: 150_000 }];
 
-// From 0, the left edge, to 1, the newest sample; less than 0: too old.
+// From 0, the left edge, to 1, the right one; less than 0: too old.
 export function positionOf(times: number[], index: number, span = LIVE_SPAN): number {
-  return 1 - ((times[times.length - 1] ?? 0) - (times[index] ?? 0)) / span.ms;
+  return 1 - ((span.end ?? times[times.length - 1] ?? 0) - (times[index] ?? 0)) / span.ms;
 }
 
 // Indices of values that are joined by a line.

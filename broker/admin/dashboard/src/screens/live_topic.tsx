@@ -19,7 +19,7 @@ import { Steady } from "../ui/steady";
 import { ClientLink } from "../ui/table";
 import { TopicPanel } from "../ui/topic_tree";
 
-export function Plot({ messages, birth }: { messages: ShownMessage[]; birth?: Birth }) {
+function Plot({ messages, birth }: { messages: ShownMessage[]; birth?: Birth }) {
   const lines = useMemo(() => [...linesOf(messages, birth)].filter(([, line]) => line.values.length > 1), [messages, birth]);
   const [chosen, setChosen] = useState("");
   const shown = lines.find(([name]) => name === chosen) ?? lines[0];

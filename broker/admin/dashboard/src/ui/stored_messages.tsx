@@ -120,14 +120,13 @@ export function StoredPayload<Message extends StoredMessage>({ source, message, 
 interface RowsProps<Message> {
   source: MessageSource<Message>;
   messages: Message[];
-  limit?: number; // of the rows that are shown
   live?: boolean; // new messages arrive at the top; they wait while a row is open
   notes: (message: Message) => (string | null | undefined | false)[];
   actions: (message: Message) => ComponentChildren;
 }
 
 // A row opens to its payload. The keys keep an open dialog with its message while the list moves.
-export function MessageRows<Message extends StoredMessage>({ source, messages, limit, live, notes, actions }: RowsProps<Message>) {
+export function MessageRows<Message extends StoredMessage>({ source, messages, live, notes, actions }: RowsProps<Message>) {
   const tenant = useTenant();
   const [open, setOpen] = useState<string | null>(null);
   const row = (message: Message, key: string) => {
@@ -145,8 +144,7 @@ export function MessageRows<Message extends StoredMessage>({ source, messages, l
       </li>
     );
   };
-  const list = (all: Message[]) => {
-    const shown = all.slice(0, limit);
+  const list = (shown: Message[]) => {
     const keys = shown.map((message) => keyOf(source, message));
     const twinsBefore = (index: number) => keys.slice(0, index).filter((key) => key === keys[index]).length;
     return <ul class="messages panel">{shown.map((message, index) => row(message, `${keys[index]} ${twinsBefore(index)}`))}</ul>;
