@@ -40,10 +40,10 @@ export function oneNode(more = [], { secondsAgo, prepare } = {}) {
     return JSON.parse(text);
   }
 
-  async function open(hash, options = {}) {
+  async function open(hash, { token = TOKEN, ...options } = {}) {
     const visit = await Visit.open(browser, broker.url, { hash, viewport: LAPTOP, ...options });
     visit.expect(/401/);
-    await visit.page.getByLabel("Token").fill(TOKEN);
+    await visit.page.getByLabel("Token").fill(token);
     await visit.page.getByLabel("Token").press("Enter");
     return visit;
   }

@@ -32,6 +32,7 @@ import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
 import { RulesScreen } from "./screens/rules";
 import { SqlScreen } from "./screens/sql";
+import { StreamScreen, StreamsScreen } from "./screens/streams";
 import { SubscriptionsScreen } from "./screens/subscriptions";
 import { TenantScreen, TenantsScreen } from "./screens/tenants";
 import { TopicsScreen } from "./screens/topics";
@@ -84,6 +85,8 @@ function Screen({ route, history, error }: { route: Route; history: History; err
       return <PartitionsScreen />;
     case "queues":
       return route.id ? <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
+    case "streams":
+      return route.id ? <StreamScreen key={route.id} name={route.id} /> : <StreamsScreen />;
     case "connectors":
       return route.id ? <ConnectorScreen name={route.id} list="connectors" /> : <ConnectorsScreen />;
     case "rules":

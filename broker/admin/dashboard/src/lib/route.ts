@@ -1,6 +1,6 @@
 // Where in the page one is: the part of the address after '#', as "#/clients/ID?tenant=acme&prefix=a".
 import { useEffect, useState } from "preact/hooks";
-import { queueOfSession } from "./work_queues";
+import { queueOfSession, streamOfSession } from "./work_queues";
 
 export interface Route {
   screen: string;
@@ -21,6 +21,8 @@ export function parseRoute(hash: string): Route {
   const { tenant = "", ...filters } = Object.fromEntries(new URLSearchParams(query));
   const route = { screen: screen || "overview", id: id || null, tenant: tenant.trim(), query: filters };
   if (screen === "tenants" && id) return { ...route, tenant: id };
+  const stream = screen === "clients" && streamOfSession(id ?? "");
+  if (stream) return { ...route, screen: "streams", id: stream };
   const queue = screen === "clients" && queueOfSession(id ?? "");
   return queue ? { ...route, screen: "queues", id: queue } : route;
 }

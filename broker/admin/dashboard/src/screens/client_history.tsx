@@ -4,6 +4,7 @@ import { ApiError, ask } from "../lib/api";
 import type { Stream } from "../lib/api_types";
 import { filtersInStream } from "../lib/device_topics";
 import { usePoll } from "../lib/poll";
+import { hashOf } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
 import { Choice, Empty, Problem } from "../ui/parts";
 import { StreamPast } from "./stream_past";
@@ -30,7 +31,10 @@ export function History({ names, prefix }: { names: string[]; prefix: string }) 
   const shown = data?.find((each) => each.key === chosen) ?? data?.[0];
   return (
     <section class="past" aria-label="History">
-      <h2>History</h2>
+      <div class="row row-apart">
+        <h2>History</h2>
+        {shown && <a class="small" href={hashOf("streams", shown.stream.name)}>Stream {shown.stream.name}</a>}
+      </div>
       <Problem error={error} />
       {data && !shown && <Empty>No stream has a topic with its client id or user name in the place of a wildcard.</Empty>}
       {data && shown && (

@@ -1,4 +1,4 @@
-// Forms that save a definition: a rule or a check from Try SQL, and a work queue.
+// Forms that save a definition: a rule or a check from Try SQL, a work queue, and a stream.
 import { useState } from "preact/hooks";
 import type { Definition } from "../lib/api_types";
 import { listOf, saveDefinition, type Fields, type Override, type Revised } from "../lib/definitions";
@@ -118,6 +118,31 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
         />
       </details>
       <p class="quiet">Workers subscribe to <span class="mono break">$share/{text("name") || "NAME"}/{text("from") || "FROM"}</span>.</p>
+    </DefinitionDialog>
+  );
+}
+
+export function StreamForm({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
+  const old = stored?.fields ?? {};
+  const [name, setName] = useState(stored?.name ?? "");
+  const [filters, setFilters] = useState(listOr(old.from, ""));
+  const [tenant, setTenant] = useState(String(old.tenant ?? ""));
+  const [maxBytes, setMaxBytes] = useState(String(old.max_bytes ?? ""));
+  const [maxAge, setMaxAge] = useState(String(old.max_age ?? ""));
+  const submit = async (override: Override) => {
+    const fields = { ...old, name, from: filters.filter(Boolean), max_bytes: maxBytes, max_age: maxAge, tenant };
+    const done = await saveDefinition("streams", name, fields, stored, override);
+    saved();
+    return done.text;
+  };
+  return (
+    <DefinitionDialog title={stored ? `Edit ${name}` : "New stream"} verb="Save" owner={stored?.owner} submit={submit} close={close}>
+      {!stored && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
+      <FilterList id="filter" label="Messages on" filters={filters} onInput={setFilters} />
+      <Field id="max_bytes" label="Max bytes" value={maxBytes} onInput={setMaxBytes} placeholder="for example 1GiB" required />
+      <Field id="max_age" label="Max age" value={maxAge} onInput={setMaxAge} placeholder="none; for example 48h" />
+      <Field id="tenant" label="Counts towards the quota of the tenant" value={tenant} onInput={setTenant} placeholder="none" mono />
+      <p class="quiet">The oldest messages go when either bound is reached.</p>
     </DefinitionDialog>
   );
 }

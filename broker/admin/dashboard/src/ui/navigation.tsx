@@ -23,6 +23,7 @@ const GROUPS: Record<string, Entry[]> = {
   Messages: [
     ["live", "Live topics", "GET retained"],
     ["retained", "Retained", "GET retained"],
+    ["streams", "Streams", "GET streams"],
     ["pending", "Pending", "GET pending"],
     ["rules", "Rules", "GET connectors"],
     ["queues", "Work queues", "GET queues"],

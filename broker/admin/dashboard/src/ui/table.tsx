@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { hashOf, selectedTenant } from "../lib/route";
 import { tenantOfId, useTenant } from "../lib/tenant_scope";
-import { queueOfSession } from "../lib/work_queues";
+import { queueOfSession, streamOfSession } from "../lib/work_queues";
 import { Scroll } from "./parts";
 
 export interface Column<T> {
@@ -72,11 +72,13 @@ export function NameLink({ href, name }: { href: string; name: string }) {
 // A rule or a connector publishes under the id of one of its sessions, such as $connector/alarms/dead.
 export const publisherName = (id: string) => id.replace(/^\$connector\/([^/]+).*$/s, "connector $1");
 
-// The session of a connector or a work queue leads to that screen. A link to a client outside the selected tenant leaves the tenant.
+// The session of a connector, a work queue or a stream leads to that screen.
+// A link to a client outside the selected tenant leaves the tenant.
 export function ClientLink({ id, publisher }: { id: string | null | undefined; publisher?: boolean }) {
   const tenant = useTenant();
   if (!id) return <>–</>;
-  if (id.startsWith("$stream/")) return <span class="mono">{id}</span>;
+  const stream = streamOfSession(id);
+  if (stream) return <NameLink href={hashOf("streams", stream)} name={id} />;
   const queue = queueOfSession(id);
   if (queue) return <NameLink href={hashOf("queues", queue, tenant.ownGroup(queue) === queue ? { tenant: "" } : {})} name={id} />;
   const connector = id.match(/^\$connector\/([^/]+)/)?.[1];
