@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, renewTokensWith, setToken, token } from "./lib/api";
 import type { Caller } from "./lib/api_types";
 import { allows, CallerContext } from "./lib/caller";
+import { forgetCommands } from "./lib/commands";
 import { lacksPast, NO_HISTORY, remember, type History } from "./lib/history";
 import { endSignOn, finishSignOn, forgetSignOn, renewToken } from "./lib/oidc";
 import { EVERY_MS, usePoll } from "./lib/poll";
@@ -177,6 +178,7 @@ function App({ refusal }: { refusal: string | null }) {
   };
   const signOut = () => {
     setToken("");
+    forgetCommands();
     setSignedIn(false);
     setWanted("");
     void endSignOn();

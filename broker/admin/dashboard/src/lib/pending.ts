@@ -1,8 +1,8 @@
 // Counts and withdraws the messages that wait in many queues.
 import { ask } from "./api";
-import type { Pending } from "./api_types";
+import type { Pending, QueuedMessage } from "./api_types";
 import { plural } from "./format";
-import { asText, decodeBase64 } from "./payload";
+import { asText, bestView, decodeBase64 } from "./payload";
 
 const MAX_REQUESTS = 100; // for one count
 
@@ -10,6 +10,12 @@ export interface Query {
   id: string;
   filter: string;
   prefix: string;
+}
+
+// The id of a publish is its Correlation Data. Empty: it has none, or none that can be typed.
+export function publishIdOf(message: QueuedMessage): string {
+  const data = decodeBase64(message.correlation_base64 ?? "");
+  return bestView(data) === "hex" ? "" : asText(data) ?? "";
 }
 
 async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
@@ -40,7 +46,7 @@ export async function countMessages(query: Query, signal: AbortSignal) {
       requests += 1;
       const parameters = { client_id, filter: query.filter, limit: 100, cursor };
       const page = await ask("GET clients/{client_id}/queue", { parameters, signal });
-      found += page.messages.filter((each) => !query.id || asText(decodeBase64(each.correlation_base64 ?? "")) === query.id).length;
+      found += page.messages.filter((each) => !query.id || publishIdOf(each) === query.id).length;
       cursor = page.next ?? "";
     } while (cursor && requests < MAX_REQUESTS);
     cutOff ||= cursor !== "";

@@ -1,9 +1,10 @@
 // One client: what is wrong with it, its traffic, what it subscribes to, what waits for it, and how to end it.
 import type { ComponentChildren } from "preact";
-import { ask, bodyOfError } from "../lib/api";
-import type { ClientDetail, LastSeen, MissingClient, Problem as ClientProblem, Subscription } from "../lib/api_types";
+import { ask } from "../lib/api";
+import type { ClientDetail, LastSeen, Problem as ClientProblem, Subscription } from "../lib/api_types";
 import { isByBan, useBans, withoutLifted } from "../lib/bans";
 import { useAllowed } from "../lib/caller";
+import { readClient, type Reading } from "../lib/clients";
 import { commandTopic } from "../lib/device_topics";
 import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
@@ -16,10 +17,10 @@ import { OwnGroup, OwnTopic, OwnUser } from "../ui/own_names";
 import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
 import { Below } from "../ui/table";
 import { BanOrLift } from "./bans";
-import { RecentCommands } from "./client_commands";
 import { History } from "./client_history";
 import { Traffic } from "./client_traffic";
 import { LastValues } from "./client_values";
+import { RecentCommands } from "./command_outcomes";
 import { EventTable } from "./events";
 import { ProblemSentences } from "./problems";
 import { PublishForm } from "./publish_form";
@@ -181,22 +182,6 @@ function Related({ id, username, problems = [] }: { id: string; username?: strin
   );
 }
 
-type Reading = (ClientDetail | MissingClient) & { client: ClientDetail | null };
-
-async function readClient(id: string, signal: AbortSignal): Promise<Reading> {
-  const request = "GET clients/{client_id}";
-  try {
-    const client = await ask(request, { parameters: { client_id: id }, signal });
-    return { ...client, client };
-  } catch (error) {
-    // Without a session, the error has what is known.
-    const partial = bodyOfError(request, 503, error);
-    const missing = partial?.problems ? partial : bodyOfError(request, 404, error);
-    if (missing) return { ...missing, client: null };
-    throw error;
-  }
-}
-
 function Summary({ id, reading }: { id: string; reading: Reading }) {
   const { client, username, last_seen, problems: remembered = [], silent_nodes } = reading;
   const problems = withoutLifted(remembered, useBans(remembered.some(isByBan)).data, id, username ?? last_seen?.username);
@@ -224,7 +209,7 @@ export function ClientScreen({ id }: { id: string }) {
   const its = new TenantScope(tenantOfId(id));
   const names = [its.ownId(id), its.ownUser(username ?? "")];
   const filters = client?.subscription_list?.filter((each) => !each.share).map((each) => tenant.ownTopic(each.filter)) ?? [];
-  const command = (close: () => void) => <PublishForm command to={commandTopic(filters, names)} close={close} sent={refresh} />;
+  const command = (close: () => void) => <PublishForm command to={commandTopic(filters, names)} close={close} />;
   const actions = (
     <div class="row">
       {client && <FormButton needs="POST publish" label="Send a command" form={command} />}

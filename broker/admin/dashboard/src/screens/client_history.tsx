@@ -30,7 +30,7 @@ export function History({ names, prefix }: { names: string[]; prefix: string }) 
   if (!data && (!error || forbidden)) return null;
   const shown = data?.find((each) => each.key === chosen) ?? data?.[0];
   return (
-    <section class="past" aria-label="History">
+    <section class="stack past" aria-label="History">
       <div class="row row-apart">
         <h2>History</h2>
         {shown && <a class="small" href={hashOf("streams", shown.stream.name)}>Stream {shown.stream.name}</a>}

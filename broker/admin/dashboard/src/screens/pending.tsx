@@ -1,7 +1,8 @@
-// The clients and the delaying rules whose queues hold a publish: their numbers, the first clients, and its withdrawal from all.
+// Follows a publish: the clients and the delaying rules whose queues hold it, its withdrawal from all, and its outcomes.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { PendingClient } from "../lib/api_types";
+import { noteWaiting } from "../lib/commands";
 import { count, moment, plural } from "../lib/format";
 import { countMessages, readTotals, withdrawFromAll, type Query } from "../lib/pending";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
@@ -11,6 +12,7 @@ import { FormButton, FormDialog } from "../ui/form_dialog";
 import { OwnTopic } from "../ui/own_names";
 import { Check, Empty, Facts, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { ClientLink, Pages, Table, type Column } from "../ui/table";
+import { CommandOutcomes } from "./command_outcomes";
 import { PublishForm } from "./publish_form";
 
 const PAGE = 50; // rows from each node
@@ -30,7 +32,9 @@ async function readClients(query: Query, cursor: string, signal: AbortSignal) {
   while (page.clients.length === 0 && page.next) {
     page = await ask("GET pending", { parameters: { ...query, cursor: page.next, limit: PAGE }, signal });
   }
-  return { ...page, clients: page.clients.sort((a, b) => a.client_id.localeCompare(b.client_id, "en", { numeric: true })) };
+  page.clients.sort((a, b) => a.client_id.localeCompare(b.client_id, "en", { numeric: true }));
+  if (query.id) noteWaiting(query.id, page.clients);
+  return page;
 }
 
 function Clients({ query }: { query: Query }) {
@@ -117,7 +121,7 @@ export function PendingScreen({ route }: { route: Route }) {
   const { id = "", filter = "" } = route.query;
   const own = tenant.ownTopic(filter);
   const query = { id: useSettled(id), filter: tenant.wholeFilter(useSettled(own)), prefix: tenant.idPrefix };
-  const form = (close: () => void) => <PublishForm command to="" close={close} sent={(sent) => replaceQuery(route, { id: sent })} />;
+  const form = (close: () => void) => <PublishForm command to="" close={close} />;
   return (
     <>
       <Title aside={<FormButton needs="POST publish" label="Send a command" primary form={form} />}>Pending messages</Title>
@@ -128,6 +132,7 @@ export function PendingScreen({ route }: { route: Route }) {
           onInput={(value) => replaceQuery(route, { id, filter: tenant.wholeTopic(value) })}
         />
       </form>
+      {query.id && <><CommandOutcomes id={query.id} /><h2>Waiting</h2></>}
       {query.id || query.filter
         ? <Progress key={JSON.stringify(query)} query={query} />
         : <Empty>Enter the id of a publish or a topic filter, to see which queues still hold that message.</Empty>}

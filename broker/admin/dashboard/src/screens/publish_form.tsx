@@ -1,8 +1,10 @@
-// Publishes a message. With an id, the screen Pending can follow it.
+// Publishes a message. One with an id leads to the screen Pending, which follows it.
 import { useState } from "preact/hooks";
 import { ask, isUnconfirmed } from "../lib/api";
+import { beginCommand } from "../lib/commands";
 import { plural } from "../lib/format";
 import { countReceivers } from "../lib/receivers";
+import { hashOf } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field, TextArea } from "../ui/parts";
@@ -28,10 +30,9 @@ interface Props {
   close: () => void;
   command?: boolean; // it gets an id, unless the operator removes that
   retained?: boolean; // Retain is checked at first
-  sent?: (id: string) => void;
 }
 
-export function PublishForm({ to, close, command, retained = false, sent }: Props) {
+export function PublishForm({ to, close, command, retained = false }: Props) {
   const tenant = useTenant();
   const [topic, setTopic] = useState(to);
   const [payload, setPayload] = useState("");
@@ -46,13 +47,15 @@ export function PublishForm({ to, close, command, retained = false, sent }: Prop
     const optional = { id: id || undefined, expiry_seconds: Number(expiry) || undefined };
     const body = { topic: tenant.wholeTopic(topic), payload, qos: LEVELS[qos], retain, ...optional };
     const missed = qos === "0" ? await describeMissed(body.topic) : "";
+    const followed = id !== "" && qos !== "0";
+    if (followed) await beginCommand(id, body.topic);
     const answer = await ask("POST publish", { body }).catch((error: unknown) => {
       if (!isUnconfirmed(error)) throw error;
       setUnconfirmed(true);
       const look = id ? `Look for the id ${id} under Pending. ` : "";
       throw new Error(`The message may have been sent, but the node has not confirmed it. ${look}A second one may arrive as a duplicate.`);
     });
-    sent?.(id);
+    if (followed) location.assign(hashOf("pending", null, { id }));
     if (retain && payload === "") return `The retained message of ${topic} is deleted, because the payload is empty.`;
     if (missed) return `Sent to ${topic} with QoS 0. ${missed}`;
     return `Published to ${topic}${answer.no_subscriber ? "; no client's subscription matches" : ""}.`;

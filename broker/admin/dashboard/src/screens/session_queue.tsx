@@ -2,7 +2,9 @@
 import { ask } from "../lib/api";
 import type { QueuedMessage, Withdrawn } from "../lib/api_types";
 import { bytes, moment } from "../lib/format";
+import { publishIdOf } from "../lib/pending";
 import type { ApiRequest } from "../lib/requests";
+import { hashOf } from "../lib/route";
 import type { MessageSource } from "../lib/stored_messages";
 import { ConfirmButton } from "../ui/confirm";
 import { MessageRows, StoredMessages } from "../ui/stored_messages";
@@ -32,7 +34,13 @@ function Withdraw({ name, connected, needs, withdraw, message, done }: QueueProp
   );
 }
 
+function Follow({ message }: { message: QueuedMessage }) {
+  const id = publishIdOf(message);
+  return id ? <a class="button button-small" href={hashOf("pending", null, { id, filter: message.topic ?? "" })}>Follow</a> : null;
+}
+
 const notesOf = (message: QueuedMessage) => [
+  publishIdOf(message) && `id ${publishIdOf(message)}`,
   Boolean(message.packet_id) && "sent", `QoS ${message.qos}${message.retain ? ", retained" : ""}`, bytes(message.payload_bytes),
   moment(message.received_at), message.due_at && `due ${moment(message.due_at)}`,
 ];
@@ -46,7 +54,7 @@ function Queue(queue: QueueProps) {
       {(messages, refresh) => (
         <MessageRows
           source={source} messages={messages} notes={notesOf}
-          actions={(message) => <Withdraw {...queue} message={message} done={refresh} />}
+          actions={(message) => <><Follow message={message} /><Withdraw {...queue} message={message} done={refresh} /></>}
         />
       )}
     </StoredMessages>

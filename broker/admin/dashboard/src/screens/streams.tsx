@@ -95,7 +95,7 @@ function Messages({ stream }: { stream: Stream }) {
   const [typed, setTyped] = useState("");
   const filter = useSettled(typed);
   return (
-    <section class="past" aria-label="Messages">
+    <section class="stack past" aria-label="Messages">
       <h2>Messages</h2>
       <StreamPast stream={stream} filter={filter}>
         <Field id="past-filter" label="Topic filter" value={typed} onInput={setTyped} mono placeholder="#" />
