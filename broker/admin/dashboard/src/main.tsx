@@ -49,7 +49,8 @@ import { Toasts } from "./ui/toast";
 
 function Screen({ route, history, error }: { route: Route; history: History; error: unknown }) {
   const tenant = useTenant();
-  const nodes = history.overview?.nodes.map((node) => node.node) ?? [];
+  const { overview } = history;
+  const nodes = overview?.nodes.map((node) => node.node) ?? [];
   const query = JSON.stringify(route.query); // a form that begins with its values begins anew when it changes
   switch (route.screen) {
     case "clients":
@@ -75,7 +76,7 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "retained":
       return <RetainedScreen route={route} />;
     case "topics":
-      return <TopicsScreen key={route.tenant} overview={history.overview} />;
+      return <TopicsScreen key={route.tenant} overview={overview} />;
     case "explain":
       return <ExplainScreen key={query} route={route} />;
     case "sql":
@@ -85,13 +86,14 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "partitions":
       return <PartitionsScreen />;
     case "queues":
-      return route.id ? <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
+      if (!route.id) return <QueuesScreen />;
+      return <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} overview={overview} />;
     case "streams":
       return route.id ? <StreamScreen key={route.id} name={route.id} /> : <StreamsScreen />;
     case "connectors":
-      return route.id ? <ConnectorScreen name={route.id} list="connectors" /> : <ConnectorsScreen />;
+      return route.id ? <ConnectorScreen name={route.id} list="connectors" overview={overview} /> : <ConnectorsScreen />;
     case "rules":
-      return route.id ? <ConnectorScreen name={route.id} list="rules" /> : <RulesScreen />;
+      return route.id ? <ConnectorScreen name={route.id} list="rules" overview={overview} /> : <RulesScreen />;
     case "checks":
       return route.id ? <CheckScreen key={route.id} name={route.id} /> : <RulesScreen />;
     case "pending":

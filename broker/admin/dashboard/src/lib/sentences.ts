@@ -22,7 +22,7 @@ const REWORDINGS: [RegExp, string][] = [
   [/`skeinmqctl queues list`/, "Work queues"],
   [/wait for `skeinmqctl queues resume [^`]*`/, "wait until it is resumed under Definitions"],
   [/`skeinmqctl cluster status`/, "Overview"],
-  [/run: skeinmqctl clients delete .*$/, "delete its session on its page."],
+  [/run: skeinmqctl clients delete .*$/, "delete its session."],
   [/run: skeinmqctl (?:queues|connectors) (?:show|dead) .*$/, "open its page."],
 ];
 

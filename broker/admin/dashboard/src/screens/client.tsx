@@ -24,7 +24,7 @@ import { RecentCommands } from "./command_outcomes";
 import { EventTable } from "./events";
 import { ProblemSentences } from "./problems";
 import { PublishForm } from "./publish_form";
-import { ClientQueue } from "./session_queue";
+import { ClientQueue, DeleteSession } from "./session_queue";
 
 const EVENTS = 20;
 
@@ -129,17 +129,7 @@ function Actions({ client, changed }: { client: ClientDetail; changed: () => voi
           done={changed}
         />
       )}
-      <ConfirmButton
-        needs="DELETE clients/{client_id}/session" label="Delete session" question={`Delete the session of ${id}?`}
-        text={`Its subscriptions and ${plural(client.queued_messages, "queued message")} are lost. This cannot be undone.`}
-        act={async () => {
-          await ask("DELETE clients/{client_id}/session", { parameters });
-          return `The session of ${id} is deleted.`;
-        }}
-        done={() => {
-          location.hash = hashOf("clients");
-        }}
-      />
+      <DeleteSession id={id} messages={client.queued_messages} done={() => location.assign(hashOf("clients"))} />
     </>
   );
 }

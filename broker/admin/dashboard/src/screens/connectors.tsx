@@ -1,6 +1,6 @@
 // Bridges, webhooks and Kafka: how each is doing, and what its target has refused.
 import { ask } from "../lib/api";
-import type { Connector, DeadLetter } from "../lib/api_types";
+import type { Connector, DeadLetter, Overview } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { bytes, count, duration, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
@@ -13,6 +13,7 @@ import { Below, NameLink, Table, type Column } from "../ui/table";
 import { DeadLetterAction } from "./dead_letters";
 import { DeleteDefinition } from "./definition_dialog";
 import { EditDefinition, useStored } from "./definitions";
+import { FillingNotices } from "./filling_queues";
 import { ConnectorQueue } from "./session_queue";
 
 const TONES: Record<Connector["state"], Tone> = {
@@ -127,7 +128,7 @@ function DeadLetters({ name, changed }: { name: string; changed: () => void }) {
   );
 }
 
-export function ConnectorScreen({ name, list }: { name: string; list: "connectors" | "rules" }) {
+export function ConnectorScreen({ name, list, overview }: { name: string; list: "connectors" | "rules"; overview: Overview | null }) {
   const { data, error, refresh } = usePoll(`connector ${name}`, (signal) =>
     ask("GET connectors/{name}", { parameters: { name }, signal }));
   const mayTry = useAllowed("POST rules/try");
@@ -151,6 +152,7 @@ export function ConnectorScreen({ name, list }: { name: string; list: "connector
       {!data && !error && <Loading />}
       {data && (
         <>
+          <FillingNotices overview={overview} of={`$connector/${name}`} />
           {data.untried && <p class="notice">The connector is ready. Its first message will show whether the target works.</p>}
           {data.warning && <div class="notice notice-warn" role="status">{data.warning}</div>}
           <div class="panel">

@@ -78,7 +78,14 @@ const QUEUE_FIELDS: [field: string, label: string, placeholder: string][] = [
   ["max_bytes", "Max bytes", "the node's limit; for example 1GiB"],
 ];
 
-export function QueueForm({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
+interface FormProps {
+  stored?: Definition;
+  close: () => void;
+  saved: () => void;
+}
+
+// limits: they are shown from the start.
+export function QueueForm({ stored, limits, close, saved }: FormProps & { limits?: boolean }) {
   const tenant = useTenant();
   const [fields, setFields] = useState<Fields>({
     ...stored?.fields,
@@ -109,7 +116,7 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
         label="Keep jobs in order" {...bound("order")}
         options={[["", "the node's default"], ["topic", "for each topic"], ["client", "for each publisher"], ["none", "no"]]}
       />
-      <details class="more">
+      <details class="more" open={limits}>
         <summary>Retries and limits</summary>
         {QUEUE_FIELDS.map(([field, label, empty]) => <Field key={field} label={label} placeholder={empty} {...bound(field)} />)}
         <Choice
@@ -122,7 +129,7 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
   );
 }
 
-export function StreamForm({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
+export function StreamForm({ stored, close, saved }: FormProps) {
   const old = stored?.fields ?? {};
   const [name, setName] = useState(stored?.name ?? "");
   const [filters, setFilters] = useState(listOr(old.from, ""));

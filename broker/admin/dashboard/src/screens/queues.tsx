@@ -1,7 +1,7 @@
 // Declared work queues: their figures, settings and workers.
 import { useRef } from "preact/hooks";
 import { ask } from "../lib/api";
-import type { HoldUp, QueueSettings, QueueWorker, WorkQueue } from "../lib/api_types";
+import type { HoldUp, Overview, QueueSettings, QueueWorker, WorkQueue } from "../lib/api_types";
 import { PUT_DEFINITION } from "../lib/definitions";
 import { ago, bytes, count, duration, plural, rate, short, workerFilter } from "../lib/format";
 import { usePoll } from "../lib/poll";
@@ -16,6 +16,7 @@ import { Tile } from "../ui/tile";
 import { DeleteDefinition } from "./definition_dialog";
 import { QueueForm } from "./definition_forms";
 import { useStored } from "./definitions";
+import { FillingNotices } from "./filling_queues";
 import { QueueJobs } from "./queue_jobs";
 
 const EVERY_MS = 2_000;
@@ -186,7 +187,7 @@ const factsOf = (settings: QueueSettings): [string, string][] => [
   ["Keeps QoS 0 jobs", settings.upgrade_qos0 ? "yes, and sends them with QoS 1" : settings.queue_qos0 ? "yes" : "no"],
 ];
 
-export function QueueScreen({ name, route }: { name: string; route: Route }) {
+export function QueueScreen({ name, route, overview }: { name: string; route: Route; overview: Overview | null }) {
   const tenant = useTenant();
   const record = useSamples(SAMPLES);
   const { data, error, refresh } = usePoll(`queue ${name}`, async (signal) => {
@@ -206,6 +207,7 @@ export function QueueScreen({ name, route }: { name: string; route: Route }) {
       {!data && !error && <Loading />}
       {data && (
         <>
+          <FillingNotices overview={overview} of={`$queue/${name}`} />
           {!!data.qos0_dropped_total && !data.settings?.queue_qos0 && (
             <div class="notice notice-warn" role="status">
               The queue has dropped {plural(data.qos0_dropped_total, "QoS 0 job")} that no worker could take at once.

@@ -1,7 +1,7 @@
-// The messages that wait for a client or a connector, and withdrawing one.
+// The messages that wait for a client or a connector, withdrawing one, and deleting them all with their session.
 import { ask } from "../lib/api";
 import type { QueuedMessage, Withdrawn } from "../lib/api_types";
-import { bytes, moment } from "../lib/format";
+import { bytes, moment, plural } from "../lib/format";
 import { publishIdOf } from "../lib/pending";
 import type { ApiRequest } from "../lib/requests";
 import { hashOf } from "../lib/route";
@@ -79,6 +79,20 @@ export function ConnectorQueue({ name, connected }: { name: string; connected: b
       name={name} connected={connected} needs={needs}
       read={(query, signal) => ask("GET connectors/{name}/queue", { parameters: { ...query, name }, signal })}
       withdraw={(id, force) => ask(needs, { parameters: { name, id, force } })}
+    />
+  );
+}
+
+export function DeleteSession({ id, messages, small, done }: { id: string; messages: number; small?: boolean; done?: () => void }) {
+  const needs = "DELETE clients/{client_id}/session";
+  return (
+    <ConfirmButton
+      needs={needs} label="Delete session" question={`Delete the session of ${id}?`} small={small} done={done}
+      text={`Its subscriptions and ${plural(messages, "queued message")} are lost. This cannot be undone.`}
+      act={async () => {
+        await ask(needs, { parameters: { client_id: id } });
+        return `The session of ${id} is deleted.`;
+      }}
     />
   );
 }
