@@ -43,24 +43,24 @@ function BanForm({ clientId, close, done }: { clientId: string; close: () => voi
   const [seconds, setSeconds] = useState("3600");
   const [note, setNote] = useState("");
   const kinds = KIND_OPTIONS.filter(([each]) => !tenant.name || each !== "address");
-  const [warning, setWarning] = useState<{ about: string; ban: Ban }>();
-  const about = JSON.stringify([kind, name, seconds, note]);
-  const warned = warning?.about === about ? warning.ban : undefined;
-  const submit = async () => {
-    const whole = kind === "client_id" ? tenant.wholeId(name) : tenant.wholeUser(name);
+  const whole = kind === "client_id" ? tenant.wholeId(name) : tenant.wholeUser(name);
+  const findLoss = async () => {
     const old = await findReplaced(kind, whole);
     const shortens = old && seconds !== "" && (!old.until || Date.parse(old.until) > Date.now() + Number(seconds) * 1000);
     const rewrites = old?.note && note && note !== old.note;
-    if (old && (shortens || rewrites) && !warned) {
-      setWarning({ about, ban: old });
-      return null;
-    }
+    if (!old || !(shortens || rewrites)) return null;
+    return `${name} is banned already, until ${untilOf(old)}${old.note && `, with the note “${old.note}”`}. ` +
+      `The new ban replaces its duration${note && " and its note"}.`;
+  };
+  const warning = { about: [kind, name, seconds, note], action: "Replace the ban", find: findLoss };
+  const submit = async () => {
+    const old = await findReplaced(kind, whole);
     await ask("POST bans", { body: { ...targetOf(kind, whole), note: note || old?.note, seconds: seconds ? Number(seconds) : undefined } });
     done?.();
     return `${name} is banned.`;
   };
   return (
-    <FormDialog title="Ban a client" action={warned ? "Replace the ban" : "Ban"} danger={!!warned} submit={submit} close={close}>
+    <FormDialog title="Ban a client" action="Ban" warning={warning} submit={submit} close={close}>
       <p class="quiet">Clients that match are disconnected on all nodes, and refused until the ban ends.</p>
       <Choice id="ban-kind" label="Ban by" value={kind} onInput={setKind} options={kinds} />
       <Field
@@ -69,12 +69,6 @@ function BanForm({ clientId, close, done }: { clientId: string; close: () => voi
       />
       <Choice id="ban-seconds" label="Duration" value={seconds} onInput={setSeconds} options={DURATIONS} />
       <Field id="ban-note" label="Note" value={note} onInput={setNote} />
-      {warned && (
-        <div class="notice notice-warn" role="alert">
-          {name} is banned already, until {untilOf(warned)}{warned.note && `, with the note “${warned.note}”`}.
-          The new ban replaces its duration{note && " and its note"}.
-        </div>
-      )}
     </FormDialog>
   );
 }

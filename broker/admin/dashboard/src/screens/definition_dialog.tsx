@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { ApiError, ask, explainError } from "../lib/api";
 import { countBacklog, outcomeText, type Override, type Revised } from "../lib/definitions";
 import { usePoll } from "../lib/poll";
-import { FormButton, FormDialog } from "../ui/form_dialog";
+import { FormButton, FormDialog, type Warning } from "../ui/form_dialog";
 import { Check } from "../ui/parts";
 
 const DELETE = "DELETE definitions/{kind}/{name}";
@@ -12,10 +12,10 @@ const DELETE = "DELETE definitions/{kind}/{name}";
 interface Props {
   title: string;
   verb: "Save" | "Delete";
-  action?: string; // on the button; default: the verb
   owner?: string | null;
   backlog?: string; // what is known to be in the way, in words
   waiting?: boolean;
+  warning?: Warning;
   submit: (override: Override) => Promise<string | null>;
   close: () => void;
   children: ComponentChildren;
@@ -24,11 +24,12 @@ interface Props {
 const yieldsToForce = (error: unknown) => error instanceof ApiError && error.message.endsWith("use --force");
 
 // `force` would override both the owner and the backlog. The owner is named instead, so that each has its own consent.
-export function DefinitionDialog({ title, verb, action = verb, owner, backlog, waiting, submit, close, children }: Props) {
+export function DefinitionDialog({ title, verb, owner, backlog, waiting, warning, submit, close, children }: Props) {
   const [asOwner, setAsOwner] = useState(false);
   const [force, setForce] = useState(false);
   const [refusal, setRefusal] = useState("");
   const objection = refusal || backlog;
+  const danger = verb === "Delete" || force;
   const run = async () => {
     if (owner && !asOwner) throw new Error(`It belongs to the owner ${owner}. Confirm that above, or change it there.`);
     try {
@@ -40,7 +41,7 @@ export function DefinitionDialog({ title, verb, action = verb, owner, backlog, w
     }
   };
   return (
-    <FormDialog title={title} action={action} danger={verb === "Delete" || force} waiting={waiting} submit={run} close={close}>
+    <FormDialog title={title} action={verb} danger={danger} waiting={waiting} warning={warning} submit={run} close={close}>
       {children}
       {owner && <Check label={`${verb} it although ${owner} manages it, and may undo this`} checked={asOwner} onInput={setAsOwner} />}
       {objection && (

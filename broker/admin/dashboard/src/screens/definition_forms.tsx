@@ -28,18 +28,11 @@ export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, 
   const [filters, setFilters] = useState(listOr(isRule ? old.from : old.topics, topic));
   const [results, setResults] = useState(listOr(triedResults ?? old.publish_to, ""));
   const [action, setAction] = useState(String(old.action ?? (stored ? "refuse" : "count")));
-  const [doubt, setDoubt] = useState<{ about: string; text: string }>();
-  const about = JSON.stringify([sql, results]);
-  const warning = doubt?.about === about && doubt.text;
   const publishes = isRule && (!stored || old.type === "republish");
   const replaced = name === stored?.name ? stored : undefined; // another name saves a copy
+  const [from, publishTo] = [filters.filter(Boolean), results.filter(Boolean)];
+  const warning = { about: [sql, results], action: "Save anyway", find: () => doubtResults(sql, publishTo, message) };
   const submit = async (override: Override) => {
-    const [from, publishTo] = [filters.filter(Boolean), results.filter(Boolean)];
-    const text = publishes && !warning && await doubtResults(sql, publishTo, message);
-    if (text) {
-      setDoubt({ about, text });
-      return null;
-    }
     const made = publishes ? { type: "republish", publish_to: publishTo } : {};
     const fields = isRule ? { ...made, from, select: sql } : { topics: from, require: sql, action };
     const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields, name }, replaced, override);
@@ -49,7 +42,7 @@ export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, 
   const title = `${tried === undefined ? "Edit" : "Save"} ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`;
   return (
     <DefinitionDialog
-      title={title} verb="Save" action={warning ? "Save anyway" : "Save"} owner={replaced?.owner} submit={submit} close={close}
+      title={title} verb="Save" owner={replaced?.owner} warning={publishes ? warning : undefined} submit={submit} close={close}
     >
       {tried !== undefined && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
       <FilterList id="filter" label="Messages on" filters={filters} onInput={setFilters} />
@@ -58,7 +51,6 @@ export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, 
       )}
       {tried === undefined && <TextArea id="saved-sql" label={isRule ? "Statement" : "Condition"} value={sql} onInput={setSql} rows={6} />}
       {publishes && <FilterList id="results" label="May publish to" filters={results} onInput={setResults} />}
-      {warning && <div class="notice notice-warn" role="alert">{warning}</div>}
       {!isRule && (
         <Choice
           id="action" label="A message that fails is" value={action} onInput={setAction}

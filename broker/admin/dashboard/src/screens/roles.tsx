@@ -20,18 +20,12 @@ async function roleExists(name: string): Promise<boolean> {
   return roles[0]?.name === name;
 }
 
-// What a role would lose with the rules in `text`. lost is null if the node cannot compare so many rules.
-interface Preview {
-  text: string;
-  users: number;
-  lost: string[] | null;
-}
-
-function Loss({ preview: { users, lost } }: { preview: Preview }) {
-  const text = lost
+// lost: the rights that the users would lose; null if the node cannot compare so many rules.
+function lossText(users: number, lost: string[] | null): string | null {
+  if (users === 0 || lost?.length === 0) return null;
+  return lost
     ? [`This takes rights from ${plural(users, "user")}:`, ...lost].join("\n• ")
     : `This may take rights from ${plural(users, "user")}. The role has too many rules to compare them.`;
-  return <div class="notice notice-warn" role="alert">{text}</div>;
 }
 
 // role: to be changed; none: a new one, whose name must be free, for PUT would replace that role.
@@ -41,26 +35,22 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
   const [yaml, setYaml] = useState(list.length > MOST_IN_FORM ? rulesText(list) : null); // null: the form is shown
   const rules = yaml ?? rulesText(list);
   const [note, setNote] = useState(role?.note ?? "");
-  const [preview, setPreview] = useState<Preview>();
-  const warned = preview?.text === rules;
+  const request = () => ({ body: { rules: yaml === null ? rulesOfForm(list) : rulesOfText(yaml), note }, revision: role?.revision ?? 0 });
+  const findLoss = async () => {
+    if (!role || rules === rulesText(role.rules)) return null;
+    const { users, lost = null } = await ask("PUT roles/{name}", { ...request(), parameters: { name, dry_run: true } });
+    return lossText(users, lost);
+  };
   const submit = async () => {
     if (!role && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
-    const request = { body: { rules: yaml === null ? rulesOfForm(list) : rulesOfText(yaml), note }, revision: role?.revision ?? 0 };
-    if (role && !warned && rules !== rulesText(role.rules)) {
-      const { users, lost = null } = await ask("PUT roles/{name}", { ...request, parameters: { name, dry_run: true } });
-      if (users > 0 && lost?.length !== 0) {
-        setPreview({ text: rules, users, lost });
-        return null;
-      }
-    }
-    const answer = await ask("PUT roles/{name}", { ...request, parameters: { name } });
+    const answer = await ask("PUT roles/{name}", { ...request(), parameters: { name } });
     done();
     return doneText(`The role ${name} is saved.`, answer);
   };
   return (
     <FormDialog
-      title={role ? `Edit the role ${name}` : "Add a role"} action={warned ? "Save anyway" : "Save"} danger={warned}
-      submit={submit} close={close}
+      title={role ? `Edit the role ${name}` : "Add a role"} action="Save"
+      warning={{ about: rules, action: "Save anyway", find: findLoss }} submit={submit} close={close}
     >
       {!role && <Field id="name" label="Role name" value={name} onInput={setName} mono required />}
       {yaml !== null && <TextArea id="rules" label="Rules" value={yaml} onInput={setYaml} rows={8} />}
@@ -75,7 +65,6 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
       )}
       <p class="quiet small">The first rule that matches decides; the rest is denied. %u is the user name, %c the client id.</p>
       <Field id="note" label="Note" value={note} onInput={setNote} />
-      {warned && <Loss preview={preview} />}
     </FormDialog>
   );
 }
