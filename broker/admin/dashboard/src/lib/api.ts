@@ -84,10 +84,15 @@ async function errorOf(response: Response): Promise<ApiError> {
   return new ApiError(response.status, `the node answers ${response.status}${size}`);
 }
 
+// Every request to the node: with the token, without cookies, and past the cache.
+function fetchWith(bearer: string, url: string, init: RequestInit & { headers?: Record<string, string> }): Promise<Response> {
+  const headers = { ...(bearer && { Authorization: `Bearer ${bearer}` }), ...init.headers };
+  return fetch(url, { ...init, headers, cache: "no-store", credentials: "omit" });
+}
+
 async function send<R extends ApiRequest>(request: R, options: Sending, shown: string): Promise<AnswerOf<R>> {
   const [method, path = ""] = request.split(" ");
   const headers: Record<string, string> = {};
-  if (shown) headers.Authorization = `Bearer ${shown}`;
   if (options.body !== undefined) headers["Content-Type"] = "application/json";
   if (options.revision !== undefined) headers["If-Match"] = options.revision === "*" ? "*" : `"${options.revision}"`;
   const timeout = AbortSignal.timeout(method === "GET" ? READ_PATIENCE_MS : CHANGE_PATIENCE_MS);
@@ -98,13 +103,11 @@ async function send<R extends ApiRequest>(request: R, options: Sending, shown: s
   let response: Response;
   let text = "";
   try {
-    response = await fetch(pathOf(path, options.parameters ?? {}), {
+    response = await fetchWith(shown, pathOf(path, options.parameters ?? {}), {
       method,
       headers,
       body: options.body === undefined ? undefined : JSON.stringify(options.body),
       signal: stop.signal,
-      cache: "no-store",
-      credentials: "omit",
     });
     if (response.ok) text = await response.text();
   } catch {
@@ -144,8 +147,7 @@ export function ask<R extends ApiRequest, Parameters extends ParametersOf<R>, Bo
 
 // The text that Prometheus reads, of the node that served the page.
 export async function readMetrics(signal: AbortSignal): Promise<string> {
-  const headers: Record<string, string> = token() ? { Authorization: `Bearer ${token()}` } : {};
-  const response = await fetch(`${ROOT}metrics`, { headers, signal, cache: "no-store", credentials: "omit" });
+  const response = await fetchWith(token(), `${ROOT}metrics`, { signal });
   if (!response.ok) throw await errorOf(response);
   return response.text();
 }
