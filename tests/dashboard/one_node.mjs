@@ -16,13 +16,14 @@ export async function looksRight(visit, name) {
   await visit.page.setViewportSize(LAPTOP);
 }
 
-// more: further lines of the node's configuration.
-export function oneNode(more = []) {
-  const broker = new Broker(more);
+// more and secondsAgo: see Broker. prepare: runs before the browser starts.
+export function oneNode(more = [], { secondsAgo, prepare } = {}) {
+  const broker = new Broker(more, secondsAgo);
   const clients = [];
   let browser;
   before(async () => {
     await broker.ready();
+    await prepare?.();
     browser = await startBrowser();
   });
   afterEach(() => Promise.all(browser.contexts().map((context) => context.close()))); // those of a test that has failed
@@ -39,10 +40,10 @@ export function oneNode(more = []) {
     return JSON.parse(text);
   }
 
-  async function open(hash, options = {}) {
+  async function open(hash, { token = TOKEN, ...options } = {}) {
     const visit = await Visit.open(browser, broker.url, { hash, viewport: LAPTOP, ...options });
     visit.expect(/401/);
-    await visit.page.getByLabel("Token").fill(TOKEN);
+    await visit.page.getByLabel("Token").fill(token);
     await visit.page.getByLabel("Token").press("Enter");
     return visit;
   }

@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, renewTokensWith, setToken, token } from "./lib/api";
 import type { Caller } from "./lib/api_types";
 import { allows, CallerContext } from "./lib/caller";
+import { forgetCommands } from "./lib/commands";
 import { lacksPast, NO_HISTORY, remember, type History } from "./lib/history";
 import { endSignOn, finishSignOn, forgetSignOn, renewToken } from "./lib/oidc";
 import { EVERY_MS, usePoll } from "./lib/poll";
@@ -32,6 +33,7 @@ import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
 import { RulesScreen } from "./screens/rules";
 import { SqlScreen } from "./screens/sql";
+import { StreamScreen, StreamsScreen } from "./screens/streams";
 import { SubscriptionsScreen } from "./screens/subscriptions";
 import { TenantScreen, TenantsScreen } from "./screens/tenants";
 import { TopicsScreen } from "./screens/topics";
@@ -47,7 +49,8 @@ import { Toasts } from "./ui/toast";
 
 function Screen({ route, history, error }: { route: Route; history: History; error: unknown }) {
   const tenant = useTenant();
-  const nodes = history.overview?.nodes.map((node) => node.node) ?? [];
+  const { overview } = history;
+  const nodes = overview?.nodes.map((node) => node.node) ?? [];
   const query = JSON.stringify(route.query); // a form that begins with its values begins anew when it changes
   switch (route.screen) {
     case "clients":
@@ -73,7 +76,7 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "retained":
       return <RetainedScreen route={route} />;
     case "topics":
-      return <TopicsScreen key={route.tenant} overview={history.overview} />;
+      return <TopicsScreen key={route.tenant} overview={overview} />;
     case "explain":
       return <ExplainScreen key={query} route={route} />;
     case "sql":
@@ -83,11 +86,14 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "partitions":
       return <PartitionsScreen />;
     case "queues":
-      return route.id ? <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
+      if (!route.id) return <QueuesScreen />;
+      return <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} overview={overview} />;
+    case "streams":
+      return route.id ? <StreamScreen key={route.id} name={route.id} /> : <StreamsScreen />;
     case "connectors":
-      return route.id ? <ConnectorScreen name={route.id} list="connectors" /> : <ConnectorsScreen />;
+      return route.id ? <ConnectorScreen name={route.id} list="connectors" overview={overview} /> : <ConnectorsScreen />;
     case "rules":
-      return route.id ? <ConnectorScreen name={route.id} list="rules" /> : <RulesScreen />;
+      return route.id ? <ConnectorScreen name={route.id} list="rules" overview={overview} /> : <RulesScreen />;
     case "checks":
       return route.id ? <CheckScreen key={route.id} name={route.id} /> : <RulesScreen />;
     case "pending":
@@ -174,6 +180,7 @@ function App({ refusal }: { refusal: string | null }) {
   };
   const signOut = () => {
     setToken("");
+    forgetCommands();
     setSignedIn(false);
     setWanted("");
     void endSignOn();

@@ -17,12 +17,12 @@ const REWORDINGS: [RegExp, string][] = [
   [/with `skeinmqctl tenants (?:add|delete)`/, "under Tenants"],
   [/with `skeinmqctl roles set`/, "under Roles"],
   [/`skeinmqctl users list --role` shows them/, "Users lists them"],
-  [/`skeinmqctl streams list`/, "Definitions"],
-  [/`skeinmqctl streams delete` removes it/, "delete it under Definitions"],
+  [/`skeinmqctl streams list`/, "Streams"],
+  [/`skeinmqctl streams delete` removes it/, "delete it under Streams"],
   [/`skeinmqctl queues list`/, "Work queues"],
   [/wait for `skeinmqctl queues resume [^`]*`/, "wait until it is resumed under Definitions"],
   [/`skeinmqctl cluster status`/, "Overview"],
-  [/run: skeinmqctl clients delete .*$/, "delete its session on its page."],
+  [/run: skeinmqctl clients delete .*$/, "delete its session."],
   [/run: skeinmqctl (?:queues|connectors) (?:show|dead) .*$/, "open its page."],
 ];
 

@@ -1,4 +1,4 @@
-// Forms that save a definition: a rule or a check from Try SQL, and a work queue.
+// Forms that save a definition: a rule or a check from Try SQL, a work queue, and a stream.
 import { useState } from "preact/hooks";
 import type { Definition } from "../lib/api_types";
 import { listOf, saveDefinition, type Fields, type Override, type Revised } from "../lib/definitions";
@@ -28,18 +28,11 @@ export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, 
   const [filters, setFilters] = useState(listOr(isRule ? old.from : old.topics, topic));
   const [results, setResults] = useState(listOr(triedResults ?? old.publish_to, ""));
   const [action, setAction] = useState(String(old.action ?? (stored ? "refuse" : "count")));
-  const [doubt, setDoubt] = useState<{ about: string; text: string }>();
-  const about = JSON.stringify([sql, results]);
-  const warning = doubt?.about === about && doubt.text;
   const publishes = isRule && (!stored || old.type === "republish");
   const replaced = name === stored?.name ? stored : undefined; // another name saves a copy
+  const [from, publishTo] = [filters.filter(Boolean), results.filter(Boolean)];
+  const warning = { about: [sql, results], action: "Save anyway", find: () => doubtResults(sql, publishTo, message) };
   const submit = async (override: Override) => {
-    const [from, publishTo] = [filters.filter(Boolean), results.filter(Boolean)];
-    const text = publishes && !warning && await doubtResults(sql, publishTo, message);
-    if (text) {
-      setDoubt({ about, text });
-      return null;
-    }
     const made = publishes ? { type: "republish", publish_to: publishTo } : {};
     const fields = isRule ? { ...made, from, select: sql } : { topics: from, require: sql, action };
     const done = await saveDefinition(isRule ? "connectors" : "checks", name, { ...old, ...fields, name }, replaced, override);
@@ -49,7 +42,7 @@ export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, 
   const title = `${tried === undefined ? "Edit" : "Save"} ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`;
   return (
     <DefinitionDialog
-      title={title} verb="Save" action={warning ? "Save anyway" : "Save"} owner={replaced?.owner} submit={submit} close={close}
+      title={title} verb="Save" owner={replaced?.owner} warning={publishes ? warning : undefined} submit={submit} close={close}
     >
       {tried !== undefined && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
       <FilterList id="filter" label="Messages on" filters={filters} onInput={setFilters} />
@@ -58,7 +51,6 @@ export function SqlForm({ isRule, sql: tried, message, publishTo: triedResults, 
       )}
       {tried === undefined && <TextArea id="saved-sql" label={isRule ? "Statement" : "Condition"} value={sql} onInput={setSql} rows={6} />}
       {publishes && <FilterList id="results" label="May publish to" filters={results} onInput={setResults} />}
-      {warning && <div class="notice notice-warn" role="alert">{warning}</div>}
       {!isRule && (
         <Choice
           id="action" label="A message that fails is" value={action} onInput={setAction}
@@ -78,7 +70,14 @@ const QUEUE_FIELDS: [field: string, label: string, placeholder: string][] = [
   ["max_bytes", "Max bytes", "the node's limit; for example 1GiB"],
 ];
 
-export function QueueForm({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
+interface FormProps {
+  stored?: Definition;
+  close: () => void;
+  saved: () => void;
+}
+
+// limits: they are shown from the start.
+export function QueueForm({ stored, limits, close, saved }: FormProps & { limits?: boolean }) {
   const tenant = useTenant();
   const [fields, setFields] = useState<Fields>({
     ...stored?.fields,
@@ -109,7 +108,7 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
         label="Keep jobs in order" {...bound("order")}
         options={[["", "the node's default"], ["topic", "for each topic"], ["client", "for each publisher"], ["none", "no"]]}
       />
-      <details class="more">
+      <details class="more" open={limits}>
         <summary>Retries and limits</summary>
         {QUEUE_FIELDS.map(([field, label, empty]) => <Field key={field} label={label} placeholder={empty} {...bound(field)} />)}
         <Choice
@@ -118,6 +117,31 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
         />
       </details>
       <p class="quiet">Workers subscribe to <span class="mono break">$share/{text("name") || "NAME"}/{text("from") || "FROM"}</span>.</p>
+    </DefinitionDialog>
+  );
+}
+
+export function StreamForm({ stored, close, saved }: FormProps) {
+  const old = stored?.fields ?? {};
+  const [name, setName] = useState(stored?.name ?? "");
+  const [filters, setFilters] = useState(listOr(old.from, ""));
+  const [tenant, setTenant] = useState(String(old.tenant ?? ""));
+  const [maxBytes, setMaxBytes] = useState(String(old.max_bytes ?? ""));
+  const [maxAge, setMaxAge] = useState(String(old.max_age ?? ""));
+  const submit = async (override: Override) => {
+    const fields = { ...old, name, from: filters.filter(Boolean), max_bytes: maxBytes, max_age: maxAge, tenant };
+    const done = await saveDefinition("streams", name, fields, stored, override);
+    saved();
+    return done.text;
+  };
+  return (
+    <DefinitionDialog title={stored ? `Edit ${name}` : "New stream"} verb="Save" owner={stored?.owner} submit={submit} close={close}>
+      {!stored && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
+      <FilterList id="filter" label="Messages on" filters={filters} onInput={setFilters} />
+      <Field id="max_bytes" label="Max bytes" value={maxBytes} onInput={setMaxBytes} placeholder="for example 1GiB" required />
+      <Field id="max_age" label="Max age" value={maxAge} onInput={setMaxAge} placeholder="none; for example 48h" />
+      <Field id="tenant" label="Counts towards the quota of the tenant" value={tenant} onInput={setTenant} placeholder="none" mono />
+      <p class="quiet">The oldest messages go when either bound is reached.</p>
     </DefinitionDialog>
   );
 }

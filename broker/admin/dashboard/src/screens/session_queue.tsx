@@ -1,8 +1,10 @@
-// The messages that wait for a client or a connector, and withdrawing one.
+// The messages that wait for a client or a connector, withdrawing one, and deleting them all with their session.
 import { ask } from "../lib/api";
 import type { QueuedMessage, Withdrawn } from "../lib/api_types";
-import { bytes, moment } from "../lib/format";
+import { bytes, moment, plural } from "../lib/format";
+import { publishIdOf } from "../lib/pending";
 import type { ApiRequest } from "../lib/requests";
+import { hashOf } from "../lib/route";
 import type { MessageSource } from "../lib/stored_messages";
 import { ConfirmButton } from "../ui/confirm";
 import { MessageRows, StoredMessages } from "../ui/stored_messages";
@@ -32,7 +34,13 @@ function Withdraw({ name, connected, needs, withdraw, message, done }: QueueProp
   );
 }
 
+function Follow({ message }: { message: QueuedMessage }) {
+  const id = publishIdOf(message);
+  return id ? <a class="button button-small" href={hashOf("pending", null, { id, filter: message.topic ?? "" })}>Follow</a> : null;
+}
+
 const notesOf = (message: QueuedMessage) => [
+  publishIdOf(message) && `id ${publishIdOf(message)}`,
   Boolean(message.packet_id) && "sent", `QoS ${message.qos}${message.retain ? ", retained" : ""}`, bytes(message.payload_bytes),
   moment(message.received_at), message.due_at && `due ${moment(message.due_at)}`,
 ];
@@ -46,7 +54,7 @@ function Queue(queue: QueueProps) {
       {(messages, refresh) => (
         <MessageRows
           source={source} messages={messages} notes={notesOf}
-          actions={(message) => <Withdraw {...queue} message={message} done={refresh} />}
+          actions={(message) => <><Follow message={message} /><Withdraw {...queue} message={message} done={refresh} /></>}
         />
       )}
     </StoredMessages>
@@ -71,6 +79,20 @@ export function ConnectorQueue({ name, connected }: { name: string; connected: b
       name={name} connected={connected} needs={needs}
       read={(query, signal) => ask("GET connectors/{name}/queue", { parameters: { ...query, name }, signal })}
       withdraw={(id, force) => ask(needs, { parameters: { name, id, force } })}
+    />
+  );
+}
+
+export function DeleteSession({ id, messages, small, done }: { id: string; messages: number; small?: boolean; done?: () => void }) {
+  const needs = "DELETE clients/{client_id}/session";
+  return (
+    <ConfirmButton
+      needs={needs} label="Delete session" question={`Delete the session of ${id}?`} small={small} done={done}
+      text={`Its subscriptions and ${plural(messages, "queued message")} are lost. This cannot be undone.`}
+      act={async () => {
+        await ask(needs, { parameters: { client_id: id } });
+        return `The session of ${id} is deleted.`;
+      }}
     />
   );
 }
