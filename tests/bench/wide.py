@@ -109,7 +109,7 @@ DEFINITIONS = {
 RULES = {
     "topics": lambda number: {"topics": [f"site{number}/%c/#"]},
     "users": lambda number: {"users": [f"site{number}-*"], "topics": ["fleet/#"]},
-    "one client's topics": lambda number: {"client_ids": ["device"], "topics": [f"site{number}/#"]},
+    "one client's topics": lambda number: {"clients": ["device"], "topics": [f"site{number}/#"]},
 }
 
 
