@@ -265,6 +265,7 @@ ReasonCode SubscribeHandler::AddReader(Session& session, const mqtt::SubscribeEn
   }
   if (session.recorded() && journal_.disk_full())
     return refuse(ReasonCode::kQuotaExceeded, "the disk is nearly full");
+  if (!wish->Plan(env_)) return refuse(ReasonCode::kTopicFilterInvalid, wish->flaw);
   if (streams::Readers::Find(session, entry.filter) == nullptr) {
     if (const std::optional<LimitHit> limit = TooMany(session, entry.filter))
       return refuse(ReasonCode::kQuotaExceeded, LimitKey(*limit));

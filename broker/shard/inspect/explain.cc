@@ -178,7 +178,8 @@ void Explain::JudgePublish(const ShardState& state, const auth::Principal& clien
 
 void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown) {
   ExplainPublisher& subscriber = result_.subscriber;
-  const auto wish = streams::WishOf(state.env, /*prefix=*/"", query_.topic, {});
+  auto wish = streams::WishOf(state.env, /*prefix=*/"", query_.topic, {});
+  if (wish && wish->flaw.empty()) wish->Plan(state.env);
   const std::string flaw = wish ? wish->flaw : AdviceOnFilter(state, client, query_.topic);
   if (!flaw.empty()) {
     subscriber.why = flaw;

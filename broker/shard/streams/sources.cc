@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -77,39 +78,67 @@ bool HasRival(const Env& env, const StreamSource& source) {
   });
 }
 
-// Returns the sources that `staying` lacks. They have no position yet.
-std::vector<StreamSource> MissingSources(const Env& env, const StreamReader& reader,
-                                         std::vector<StreamSource> staying) {
-  const bool one = HasOneSource(env, reader);
-  if (one && !staying.empty()) return {};
-  const auto before = static_cast<ptrdiff_t>(staying.size());
-  const Coverage coverage(env, reader.filter);
-  for (const std::string& part : one ? std::vector{reader.filter} : coverage.Parts()) {
-    const auto serves = [&](const StreamSource& source) {
-      return AnyCovers(source.filters, part) &&
-             KeepsAll(FindStream(env.options.streams, source.stream), {part});
-    };
-    if (std::ranges::any_of(staying, serves)) continue;
-    const std::vector<std::string> keepers = coverage.KeepersOf(part);
-    if (!keepers.empty()) staying.push_back({keepers.front(), {part}});
-  }
-  staying.erase(staying.begin(), staying.begin() + before);
-  return staying;
+bool AnyServes(const Env& env, std::span<const StreamSource> sources, const std::string& part) {
+  return std::ranges::any_of(sources, [&](const StreamSource& source) {
+    return AnyCovers(source.filters, part) &&
+           KeepsAll(FindStream(env.options.streams, source.stream), {part});
+  });
 }
 
-// Returns the time up to which the reader has the part from streams that no longer serve it, or
-// kNever if it had none of the part from such a stream.
-TimeMs HandedOverAt(const Env& env, const StreamReader& reader, std::optional<size_t> passed,
-                    std::string_view part) {
-  TimeMs time = kNever;
-  for (size_t index = 0; index < reader.sources.size(); ++index) {
-    const StreamSource& source = reader.sources[index];
-    const std::vector<std::string> common = CommonPartsOf(source.filters, part);
-    const DeclaredStream* const stream = FindStream(env.options.streams, source.stream);
-    if (!common.empty() && (index == passed || !KeepsAll(stream, common)))
-      time = std::min(time, source.reached);
+// Appends a source for each kept part of the filter that is `wanted`, and that no source serves.
+// Returns false if there is none.
+template <class Wanted>
+bool AddSources(const Env& env, const std::string& filter, TimeMs since, Wanted wanted,
+                std::vector<StreamSource>* sources) {
+  const size_t before = sources->size();
+  const Coverage coverage(env, filter);
+  for (const std::string& part : coverage.Parts()) {
+    if (AnyServes(env, *sources, part) || !wanted(part)) continue;
+    const std::vector<std::string> keepers = coverage.KeepersOf(part);
+    if (keepers.empty()) continue;
+    sources->push_back({keepers.front(), {part}});
+    sources->back().BeginAt(since, env.now);
   }
-  return time;
+  return sources->size() > before;
+}
+
+bool AnyPart(const std::string& /*part*/) {
+  return true;
+}
+
+// Returns false if no single stream can serve the reader. One that has named its stream must not
+// get a stream that only overlaps its filter, since that filter may be "#".
+bool TakeOneSource(const Env& env, TimeMs since, StreamReader* reader) {
+  for (std::string& name : Coverage(env, reader->filter).KeepersOf(reader->filter)) {
+    const DeclaredStream* const stream = FindStream(env.options.streams, name);
+    if (HasNamedStream(env, *reader) && !KeepsAll(stream, {reader->filter})) continue;
+    reader->sources = {{std::move(name), {reader->filter}}};
+    reader->sources.front().BeginAt(since, env.now);
+    return true;
+  }
+  return false;
+}
+
+// Appends the source unless it is lost, and then successors for the topics that it no longer gets.
+// A later, wider source cannot take those over, because it has skipped their messages. Returns true
+// if some topics have changed their stream.
+bool KeepOrReplace(const Env& env, std::span<const StreamSource> rest, bool passed,
+                   std::vector<StreamSource>* sources) {
+  const StreamSource& source = rest.front();
+  const DeclaredStream* const stream = FindStream(env.options.streams, source.stream);
+  const bool lost = passed || stream == nullptr;
+  if (!lost) sources->push_back(source);
+  bool replaced = lost;
+  for (const std::string& filter : source.filters) {
+    if (!lost && KeepsAll(stream, {filter})) continue;
+    const auto lacks_successor = [&](const std::string& part) {
+      return lost || std::ranges::none_of(rest.subspan(1), [&part](const StreamSource& later) {
+               return std::ranges::count(later.filters, part) > 0;
+             });
+    };
+    replaced |= AddSources(env, filter, source.reached, lacks_successor, sources);
+  }
+  return replaced;
 }
 
 }  // namespace
@@ -163,39 +192,31 @@ std::vector<std::string> Coverage::KeepersOf(std::string_view part) const {
   return names;
 }
 
-void PlanSources(const Env& env, TimeMs since, StreamReader* reader) {
-  reader->sources = MissingSources(env, *reader, {});
-  for (StreamSource& source : reader->sources)
-    source.BeginAt(since, env.now);
+bool PlanSources(const Env& env, TimeMs since, StreamReader* reader) {
+  return HasOneSource(env, *reader)
+             ? TakeOneSource(env, since, reader)
+             : AddSources(env, reader->filter, since, AnyPart, &reader->sources);
 }
 
 Adapted AdaptSources(const Env& env, StreamReader* reader, std::optional<size_t> passed) {
-  if (reader->replay) return Adapted::kUnchanged;
-  if (passed) {
-    const StreamSource& source = reader->sources[*passed];
-    if (HasOneSource(env, *reader) || source.reached == 0 || !HasRival(env, source))
-      return Adapted::kUnchanged;
+  const std::span<const StreamSource> old = reader->sources;
+  if (HasOneSource(env, *reader)) {
+    const bool lost = !reader->replay && !HasStreamIn(env.options.streams, *reader);
+    return lost && TakeOneSource(env, old.front().reached, reader) ? Adapted::kReplaced
+                                                                   : Adapted::kUnchanged;
   }
+  if (passed && (old[*passed].reached == 0 || !HasRival(env, old[*passed])))
+    return Adapted::kUnchanged;
   std::vector<StreamSource> sources;
-  TimeMs newest = 0;
-  for (size_t index = 0; index < reader->sources.size(); ++index) {
-    const StreamSource& source = reader->sources[index];
-    newest = std::max(newest, source.reached);
-    if (index != passed && FindStream(env.options.streams, source.stream) != nullptr)
-      sources.push_back(source);
-  }
-  Adapted result =
-      sources.size() < reader->sources.size() ? Adapted::kReplaced : Adapted::kUnchanged;
-  for (StreamSource& added : MissingSources(env, *reader, sources)) {
-    const TimeMs time = HandedOverAt(env, *reader, passed, added.filters.front());
-    const bool is_new = time == kNever;
-    added.BeginAt(is_new ? std::max<TimeMs>(newest - kDefinitionLagMs, 0) : time, env.now);
-    result = std::max(result, is_new ? Adapted::kExtended : Adapted::kReplaced);
-    sources.push_back(std::move(added));
-  }
-  if (sources.empty()) return Adapted::kUnchanged;
+  bool replaced = false;
+  for (size_t index = 0; index < old.size(); ++index)
+    replaced |= KeepOrReplace(env, old.subspan(index), index == passed, &sources);
+  const TimeMs newest = std::ranges::max_element(old, {}, &StreamSource::reached)->reached;
+  const TimeMs since = std::max<TimeMs>(newest - kDefinitionLagMs, 0);
+  const bool extended = AddSources(env, reader->filter, since, AnyPart, &sources);
+  if (sources.empty() || (!replaced && !extended)) return Adapted::kUnchanged;
   reader->sources = std::move(sources);
-  return result;
+  return replaced ? Adapted::kReplaced : Adapted::kExtended;
 }
 
 void JoinSources(std::vector<StreamSource>* sources) {

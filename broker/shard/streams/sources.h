@@ -46,8 +46,8 @@ class Coverage {
   std::vector<std::string> kept_;
 };
 
-// Gives a new reader its sources. It gets none if the streams cannot serve its filter.
-void PlanSources(const Env& env, TimeMs since, session::StreamReader* reader);
+// Gives a new reader its sources. Returns false if the streams cannot serve its filter.
+bool PlanSources(const Env& env, TimeMs since, session::StreamReader* reader);
 
 enum class Adapted {
   kUnchanged,

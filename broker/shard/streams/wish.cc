@@ -26,16 +26,15 @@ bool IsMisspeltSince(std::string_view typed) {
   return (group.starts_with('$') && group != "$queue") || group.starts_with("since:");
 }
 
-// Both set the reader's sources, and return the flaw, if any.
-std::string FindStreams(const Env& env, TimeMs since, session::StreamReader* reader) {
-  PlanSources(env, since, reader);
-  if (!reader->sources.empty()) return {};
-  return Coverage(env, reader->filter).Parts().empty()
-             ? "no stream keeps topics of this filter"
-             : "several streams keep parts of this filter; that needs cluster version 6";
+std::string CheckSomeStreamKeeps(const Env& env, std::string_view filter) {
+  const bool kept = std::ranges::any_of(env.options.streams, [filter](const DeclaredStream& each) {
+    return KeepsSome(each, filter);
+  });
+  return kept ? "" : "no stream keeps topics of this filter";
 }
 
-// filter: as typed; empty: the stream's own.
+// Sets the reader's source, and returns the flaw, if any. filter: as typed; empty: the stream's
+// own.
 std::string NameStream(const Env& env, std::string_view name, std::string_view prefix,
                        std::string_view filter, TimeMs since, session::StreamReader* reader) {
   const DeclaredStream* const stream = FindStream(env.options.streams, name);
@@ -50,6 +49,12 @@ std::string NameStream(const Env& env, std::string_view name, std::string_view p
 }
 
 }  // namespace
+
+bool Wish::Plan(const Env& env) {
+  if (!reader.sources.empty() || PlanSources(env, since, &reader)) return true;
+  flaw = "several streams keep parts of this filter; that needs cluster version 6";
+  return false;
+}
 
 bool HasLostStream(const Env& env, const session::StreamReader& reader) {
   if (!env.options.has_all_queues || HasStreamIn(env.options.streams, reader)) return false;
@@ -97,7 +102,8 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
   } else {
     wish.reader.filter = std::string(prefix).append(filter.empty() ? "#" : filter);
     wish.flaw = name ? NameStream(env, *name, prefix, filter, *since, &wish.reader)
-                     : FindStreams(env, *since, &wish.reader);
+                     : CheckSomeStreamKeeps(env, wish.reader.filter);
+    wish.since = *since;
     wish.reader.offset = *offset;
   }
   return wish;

@@ -20,6 +20,11 @@ inline constexpr std::string_view kNeedsHistory = "reading a stream needs the ri
 struct Wish {
   session::StreamReader reader = {};  // without key and options
   std::string flaw = {};              // why it cannot be granted, for the client
+  TimeMs since = 0;
+
+  // Gives the reader its sources, or returns false with a flaw. It costs more than WishOf(), so
+  // check the client's rights first.
+  bool Plan(const Env& env);
 };
 
 inline constexpr char kStreamGone[] = "its stream is no longer declared";

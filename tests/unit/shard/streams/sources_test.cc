@@ -7,6 +7,7 @@
 #include <random>
 
 #include "broker/routing/topic.h"
+#include "broker/shard/streams/sources.h"
 #include "tests/unit/shard/streams/stream_scene.h"
 
 namespace skein::shard::streams {
@@ -190,6 +191,51 @@ TEST_F(StreamSourcesTest, TheSuccessorOfARemovedStreamRepeatsOnlyTheLastMillisec
   Declare("past", {});
   Publish("t/a", 1);
   EXPECT_EQ(ReadOn(&reader), Numbers(6, 7));
+}
+
+// The stream goes before it has shown a message that the wider one has already passed over.
+TEST_F(StreamSourcesTest, AWiderStreamGivesWhatARemovedOneHadNotGivenYet) {
+  Publish("t/a", 1);
+  Declare("wider", {"+/+"});
+  StreamClient reader(&scene_.node(), {.id = "r"});
+  Begin(&reader, "+/a");
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 1));
+  session::StreamReader adapted = scene_.node().session("r")->readers().front();
+  ASSERT_EQ(adapted.sources.size(), 2U);
+  const TimeMs reached = adapted.sources.front().reached;
+  Declare("past", {});
+  EXPECT_EQ(AdaptSources(scene_.node().core().state().env, &adapted), Adapted::kReplaced);
+  ASSERT_EQ(adapted.sources.size(), 2U);
+  EXPECT_EQ(adapted.sources.front().stream, "wider");
+  EXPECT_THAT(adapted.sources.front().filters, ElementsAre("t/a"));
+  EXPECT_EQ(adapted.sources.front().position, session::StreamPosition{.since = reached});
+  Publish("t/a", 1);
+  Publish("u/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(2, 3));
+}
+
+TEST_F(StreamSourcesTest, AReaderIsToldOnceThatItsStreamHasGivenUpATopic) {
+  Publish("t/a", 1);
+  Declare("wider", {"+/+"});
+  StreamClient reader(&scene_.node(), {.id = "r"});
+  Begin(&reader, "+/a");
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 1));
+  for (const char* const missed : {"unknown", ""}) {
+    Declare("past", {"t/b", std::string("t/c") + missed});
+    Publish("t/a", 1);
+    const std::vector<StreamClient::Message> got = scene_.ReadAll(&reader);
+    ASSERT_EQ(got.size(), 1U);
+    EXPECT_EQ(got[0].missed, missed);
+  }
+}
+
+TEST_F(StreamSourcesTest, AReaderThatNamedItsStreamFollowsNoUnrelatedOne) {
+  Declare("named", {"a/x", "a/y"});
+  StreamClient reader(&scene_.node(), {.id = "r"});
+  Begin(&reader, "$stream/named");
+  Declare("named", {});
+  scene_.ReadAll(&reader);
+  EXPECT_FALSE(reader.open());
 }
 
 TEST_F(StreamSourcesTest, ASlowReaderOfSeveralStreamsKeepsTheOrder) {
