@@ -70,7 +70,8 @@ class Parts {
         routes_.check(), routes_.enlistment(), routes_.tables(), routes_.replica(), routes_.stale(),
         ownership_.events(),
         // Work that is already under way.
-        state_.journal, timers_, dismissals_, surplus_, retained_outlet_, fanout_, queues_.holds(),
+        state_.journal, timers_, dismissals_, surplus_, retained_outlet_, fanout_, retained_,
+        queues_.holds(),
         // Partitions arrive and leave before the modules run that have waited for them.
         ownership_.copies(), ownership_.handover(), window_, hints_, groups_.copies(),
         jobs_.ended(), jobs_.lender(), groups_.borrower(), declared_,
@@ -78,7 +79,7 @@ class Parts {
         publish_handler_, wills_, held_wills_, pending_receipts_, presence_, manager_,
         jobs_.ordered_queues(), jobs_.ordered_workers(), jobs_.backlogs(), jobs_.puller(), jobs_,
         // Messages go on to other shards and nodes.
-        search_, forwarder_, retained_, jobs_.offers(), jobs_.receiver(),
+        search_, forwarder_, retained_.quorum(), jobs_.offers(), jobs_.receiver(),
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.

@@ -66,14 +66,12 @@ void Retained::OnRecovered() {
 void Retained::OnPeerUp(NodeNumber peer) {
   feed_.OnPeerUp(peer);
   anti_entropy_.OnPeerUp(peer);
-  quorum_.OnPeerUp(peer);
 }
 
 void Retained::OnPeerDown(NodeNumber peer) {
   corrections_.failures().OnPeerDown(peer);
   feed_.OnPeerDown(peer);
   anti_entropy_.OnPeerDown(peer);
-  quorum_.OnPeerDown(peer);
 }
 
 }  // namespace skein::shard::retained

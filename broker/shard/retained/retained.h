@@ -146,17 +146,17 @@ class Retained final : public Module,
   void BeginStop();
   bool idle() const { return corrections_.idle(); }
 
-  // --- as a module
+  // --- as a module. It comes before those that hand partitions over or send held publishes.
+
+  // A module of its own, because it asks the peers after this turn's messages have been sent.
+  RetainedQuorum& quorum() { return quorum_; }
 
   bool OnTurn() override {
     feed_.OnTurn();
     corrections_.missed().OnTurn();
     return anti_entropy_.OnTurn();
   }
-  bool OnDurable(session::Lsn durable) override {
-    feed_.OnDurable(durable);
-    return quorum_.OnDurable(durable);
-  }
+  bool OnDurable(session::Lsn durable) override { return feed_.OnDurable(durable); }
   TimeMs NextWake() const override {
     return std::min({corrections_.NextWake(), feed_.NextWake(), anti_entropy_.NextWake()});
   }
@@ -182,7 +182,6 @@ class Retained final : public Module,
 
   void OnMail(ShardAddress from, const RetainedChange& mail) { feed_.OnMail(from, mail); }
   void OnMail(ShardAddress from, const RetainedSync& mail) { feed_.OnMail(from, mail); }
-  void OnMail(ShardAddress from, const RetainedSynced& mail) { quorum_.OnMail(from, mail); }
   void OnMail(ShardAddress /*from*/, RetainedOwed mail) {
     corrections_.failures().OnMail(std::move(mail));
   }
