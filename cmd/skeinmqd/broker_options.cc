@@ -65,7 +65,7 @@ config::Disk DiskOf(const config::Config& config) {
 
 // Both grow in whole multiples of their defaults, so that similar machines get the same limits.
 void GrowRetainedLimits(const std::string& data_dir, Limits* limits) {
-  constexpr uint64_t kMemoryAMessage = 500;  // the index takes a quarter of that; half with expiries
+  constexpr uint64_t kMemoryAMessage = 500;  // the index takes a quarter; half with expiries
   const auto grow = [](uint64_t room, uint64_t* limit) {
     *limit *= std::max<uint64_t>(room / *limit, 1);
   };
