@@ -24,6 +24,17 @@ std::string KeyAfter(std::string_view key) {
   return std::string(key) + '\0';
 }
 
+// A step that meets more deleted rows than this gives way to a seek.
+constexpr uint64_t kMostSkippedRows = 32;
+
+// Returns false if the row is not there, or not cached. A step is much cheaper than a seek.
+bool MoveTo(std::string_view key, rocksdb::Iterator* stored) {
+  const auto is_there = [&] { return stored->Valid() && stored->key().ToStringView() == key; };
+  if (stored->Valid()) stored->Next();
+  if (!is_there()) stored->Seek(key);
+  return is_there();
+}
+
 }  // namespace
 
 void ReadRetainedChunk(Database* database, const RocksRetainedStore& store,
@@ -32,22 +43,25 @@ void ReadRetainedChunk(Database* database, const RocksRetainedStore& store,
   chunk->version = matches.version;
   chunk->examined = matches.examined;
   rocksdb::ReadOptions options;
+  options.total_order_seek = true;
+  options.max_skippable_internal_keys = kMostSkippedRows;
   if (cached_only) options.read_tier = rocksdb::kBlockCacheTier;
+  std::unique_ptr<rocksdb::Iterator> stored;
   for (auto& [key, message] : matches.entries) {
     if (!message) {
-      // Not MultiGet(), which in RocksDB 7.8 reads the disk whatever the tier is.
-      rocksdb::PinnableSlice value;
-      const rocksdb::Status status =
-          database->db()->Get(options, database->family(Family::kRetained), key, &value);
-      // For a table that is not open, it succeeds without a value.
-      if (cached_only && (!status.ok() || value.empty())) {
-        chunk->position = std::move(key);
-        chunk->state = State::kNotCached;
-        return;
+      if (stored == nullptr)
+        stored.reset(database->db()->NewIterator(options, database->family(Family::kRetained)));
+      if (!MoveTo(key, stored.get())) {
+        if (cached_only) {
+          chunk->position = std::move(key);
+          chunk->state = State::kNotCached;
+          return;
+        }
+        if (!stored->status().IsIncomplete())
+          database->CheckRead(stored->status(), "reading retained messages");
+        continue;  // it was removed meanwhile
       }
-      if (status.IsNotFound()) continue;  // it was removed meanwhile
-      database->CheckRead(status, "reading retained messages");
-      message = DecodeRetained(key, value.ToStringView());
+      message = DecodeRetained(key, stored->value().ToStringView());
       database->CheckRow(static_cast<bool>(message), "a retained message");
       if (message->payload().empty()) continue;  // likewise
       message = database->payload_cache()->Share(std::move(message));
