@@ -236,7 +236,8 @@ void OutdatedTopics::OnDisconnected(const session::Session& session, bool orderl
   if (session.subscriptions.empty()) return;
   if (session.last_seen.EndedBy(session::kNodeLost, env_.now)) {
     NoteGap({IdOf(session), session.last_seen.Unpack().connected_at, env_.now});
-  } else if (!orderly && cluster_.clustered() && !IsAway(session)) {
+  } else if (!orderly && cluster_.clustered()) {
+    // Also in a drain, since the last output may still be on the link to the client's node.
     lost_connections_.push_back({IdOf(session), session.connected_at, env_.now});
   }
 }

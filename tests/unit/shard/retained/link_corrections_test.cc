@@ -84,6 +84,31 @@ TEST_F(LinkCorrectionsTest, AClientGetsItsQos0ValuesThoughItsEdgeLosesALinkWhile
   Run(20);
 }
 
+TEST_F(LinkCorrectionsTest, AClientThatADrainHasSentAwayGetsTheQos0ValuesThatItsLinkHasLost) {
+  Play(R"(
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=1
+    d< connack
+    d> subscribe 1 c/+
+    d< suback 1 0x00
+    wait 5000
+  )");
+  HeldMail lost(&node());
+  lost.HoldFor<RelayData>(1);
+  Play("p> publish - c/1 lost retain\nwait 2000");
+  node().Tell(1, NodeRetired{.planned = true});
+  Play("wait 100\nd< closed");
+  lost.Lose();
+  Play("crash 1");
+  Run(7);
+  Play(R"(
+    e> connect id=@d2 keep expiry=9000 keepalive=0 at=2
+    e< connack present
+    wait 1000
+    e< publish c/1 lost retain
+  )");
+  Run(20);
+}
+
 TEST_F(LinkCorrectionsTest, ATakeoverLongBeforeAFailureRepeatsNothing) {
   MissAndTakeOver();
   Run(20);
