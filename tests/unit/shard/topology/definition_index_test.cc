@@ -25,7 +25,7 @@ TEST(DefinitionIndexTest, OneLookUpFindsEachKindInItsOrder) {
   all.origin_filters = {"b"};
   const DefinitionIndex index(all);
 
-  const TopicDefinitions first = index.Of("a/1");
+  const TopicDefinitions& first = index.Of("a/1");
   EXPECT_THAT(first.streams, ElementsAre(0, 2));
   EXPECT_THAT(first.checks, ElementsAre(1, 2));
   EXPECT_THAT(first.topic_limits, ElementsAre(0));
