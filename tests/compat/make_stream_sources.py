@@ -10,10 +10,10 @@ import tempfile
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "conformance")]
 
+import mqtt_wire as wire  # noqa: E402
 from definitions import apply  # noqa: E402
 from deployment import FIXTURES, pack  # noqa: E402
 from mqtt_client import Client  # noqa: E402
-from persistence import LASTING  # noqa: E402
 from streams import READINGS, read, served, since, topic_of  # noqa: E402
 from support.broker import Broker  # noqa: E402
 
@@ -26,7 +26,7 @@ def main() -> None:
             served(broker)
             served(broker, "events")
             writer = Client(broker.address, 5).handshake("writer")
-            reader = Client(broker.address, 5).handshake("reader", clean=False, props=LASTING)
+            reader = Client(broker.address, 5).handshake("reader", clean=False, props=[(wire.SESSION_EXPIRY, 0xFFFFFFFF)])
             reader.subscribe("fleet/0/#", qos=1, props=since("earliest"))
             for number in range(8):
                 if number == 4:
