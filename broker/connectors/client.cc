@@ -255,16 +255,11 @@ void Client::Acknowledge(PacketType type, PacketId id) {
 
 void Client::AcknowledgeWithText(PacketId id, std::string_view text) {
   if (!connected()) return;
-  constexpr size_t kLongestText = 120;  // so that both lengths take one byte
+  constexpr size_t kLongestText = 120;
   text = text.substr(0, kLongestText);
   while (!mqtt::IsUtf8(text))
     text.remove_suffix(1);
-  const size_t property_bytes = 3 + text.size();
-  const auto byte = [](auto value) { return static_cast<char>(value); };
-  output_.append({byte(byte(PacketType::kPuback) << 4), byte(4 + property_bytes)});
-  output_.append({byte(id >> 8), byte(id), byte(ReasonCode::kSuccess)});
-  output_.append({byte(property_bytes), byte(PropertyId::kReasonString)});
-  mqtt::wire::AddBinary(&output_, text);
+  mqtt::EncodeAckWithText({PacketType::kPuback, id, ReasonCode::kSuccess, text}, &output_);
 }
 
 }  // namespace skein::connectors

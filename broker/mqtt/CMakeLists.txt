@@ -6,6 +6,7 @@ skein_library(mqtt UNIT core
     decode_other.cc
     decode_publish.cc
     decode_subscribe.cc
+    due.cc
     encode.cc
     encode_publish.cc
     frame.cc
@@ -14,4 +15,5 @@ skein_library(mqtt UNIT core
     out_queue.cc
     properties.cc
     utf8.cc
-  PUBLIC_DEPS skein::base absl::inlined_vector)
+  PUBLIC_DEPS skein::base absl::inlined_vector
+  DEPS absl::strings absl::time)

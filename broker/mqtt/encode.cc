@@ -46,6 +46,14 @@ void EncodeConnack(const Connack& packet, ProtocolVersion version, std::string* 
   wire::AddPacket(PacketType::kConnack, 0, body, out);
 }
 
+void EncodeAckWithText(const Ack& packet, std::string* out) {
+  std::string body;
+  wire::AddTwoByte(&body, packet.packet_id);
+  wire::AddByte(&body, Byte(packet.reason));
+  AppendReasonStringBlock(packet.reason_string, &body);
+  wire::AddPacket(packet.type, 0, body, out);
+}
+
 void EncodeSuback(const ReasonList& packet, ProtocolVersion version, std::string* out) {
   const bool v5 = version == ProtocolVersion::k5;
   std::string body;

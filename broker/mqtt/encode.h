@@ -19,6 +19,8 @@ namespace skein::mqtt {
 
 // --- rare packets: appended to *out
 void EncodeConnack(const Connack& packet, ProtocolVersion version, std::string* out);
+// PUBACK or PUBREC of MQTT 5, with its Reason String.
+void EncodeAckWithText(const Ack& packet, std::string* out);
 void EncodeSuback(const ReasonList& packet, ProtocolVersion version,
                   std::string* out);  // v3: errors become 0x80
 void EncodeUnsuback(const ReasonList& packet, ProtocolVersion version,

@@ -7,6 +7,7 @@ skein_test(mqtt_test
     decode_properties_test.cc
     decode_table_test.cc
     decode_values_test.cc
+    due_test.cc
     encode_publish_test.cc
     encode_test.cc
     frame_test.cc
