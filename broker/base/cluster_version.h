@@ -24,6 +24,8 @@ inline constexpr uint32_t kQueuePoliciesVersion = 6;
 inline constexpr uint32_t kIdentitiesVersion = 6;
 // A stream's reader is stored with a list of sources.
 inline constexpr uint32_t kStreamSourcesVersion = 6;
+// Messages may have a due time.
+inline constexpr uint32_t kScheduleVersion = 6;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -36,6 +38,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kQueuePoliciesVersion, "`when_full` in stored connectors"},
     VersionedFeature{kIdentitiesVersion, "message ids that a stream's replay keeps"},
     VersionedFeature{kStreamSourcesVersion, "readers that several streams serve"},
+    VersionedFeature{kScheduleVersion, "scheduled messages"},
 };
 
 // What a node tells its peers.

@@ -21,6 +21,9 @@ enum class EntryKind : uint8_t {
   kRetainedWatermark = 4,
   kRetainedTopic = 5,
   kStreamMark = 6,  // see session::StreamMark
+  // See shard::schedule::Schedule. The second one is not loaded, but read as a queue.
+  kScheduledTime = 9,
+  kScheduled = 10,
 
   // The catalog (broker/access/catalog).
   kProposal = 15,     // on one node: a change that waits for the catalog to have an owner
@@ -36,7 +39,7 @@ enum class EntryKind : uint8_t {
   kDefinition = 25,
 };
 
-inline constexpr EntryKind kLastClientKind = EntryKind::kStreamMark;
+inline constexpr EntryKind kLastClientKind = EntryKind::kScheduledTime;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
 inline constexpr EntryKind kLastCatalogKind = EntryKind::kDefinition;
 
@@ -64,6 +67,10 @@ constexpr std::string_view NameOf(EntryKind kind) {
       return "retained_topic";
     case EntryKind::kStreamMark:
       return "stream_mark";
+    case EntryKind::kScheduledTime:
+      return "scheduled_time";
+    case EntryKind::kScheduled:
+      return "scheduled";
     case EntryKind::kProposal:
       return "proposal";
     case EntryKind::kCatalogHead:

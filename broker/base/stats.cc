@@ -64,6 +64,8 @@ void ShardStats::Merge(const ShardStats& other) {
   up(&S::held_publishes, &S::outbox_messages, &S::outbox_bytes, &S::outbox_stored, &S::outbox_sent,
      &S::route_divergence, &S::retained_divergence, &S::trace_events, &S::trace_events_lost,
      &S::handovers_out, &S::handovers_in, &S::handovers_failed, &S::handover);
+  up(&S::scheduled_messages, &S::scheduled_bytes, &S::scheduled_accepted, &S::scheduled_replaced,
+     &S::scheduled_published);
   up(&S::claims_granted, &S::claims_unconfirmed, &S::presence_unreported);
   up(&S::receipts, &S::receipts_lost, &S::receipts_pending_bytes, &S::messages_withdrawn);
   up(&S::failovers, &S::copies_dropped, &S::copied_frame_bytes, &S::copied_snapshot_bytes,

@@ -40,15 +40,16 @@ enum class DropReason : uint8_t {
   kLargestQueue,     // the queue gives way at max_total_queued_bytes or max_total_connector_bytes
   kQueueRefuses,     // a queue is full, and refuses: the publisher is told
   kTenantQueues,     // the queue gives way at its tenant's max_queued_bytes
-  kRejected,  // a worker has answered with an error code, and its group keeps no dead letters
-  kQos0Job,   // no worker of a declared queue could take it, and the queue does not keep QoS 0
+  kRejected,      // a worker has answered with an error code, and its group keeps no dead letters
+  kQos0Job,       // no worker of a declared queue could take it, and the queue does not keep QoS 0
+  kScheduleFull,  // there is no room for a scheduled message: the publisher is told
 };
 inline constexpr auto kDropReasonNames = std::to_array<std::string_view>({
     "qos0_slow",     "queue_full",    "queue_bytes",   "total_queue_bytes",  "expired",
     "too_large",     "retained_full", "session_ended", "peer_down",          "disk_full",
     "not_allowed",   "outbox_full",   "no_subscriber", "qos0_offline",       "user_queue_bytes",
     "client_memory", "largest_queue", "queue_refuses", "tenant_queue_bytes", "rejected",
-    "qos0_job",
+    "qos0_job",      "schedule_full",
 });
 
 // False: MQTT or the access rules ask for this drop, so a healthy broker has it, too.
@@ -309,6 +310,13 @@ struct alignas(64) ShardStats {
   Counter jobs_rejected;          // these three: see jobs::JobFailures
   Counter jobs_retried;
   Counter jobs_buried;
+
+  // --- scheduled messages
+  Gauge scheduled_messages;
+  Gauge scheduled_bytes;
+  Counter scheduled_accepted;
+  Counter scheduled_replaced;
+  Counter scheduled_published;
 
   // --- the cluster
   Gauge held_publishes;   // wait in memory for partitions that are not served now

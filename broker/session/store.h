@@ -158,7 +158,7 @@ struct PutEntry {
   EntryKind kind = EntryKind::kOnline;
   std::string_view key;
   std::string_view value;
-  mqtt::MessagePtr message = {};  // of a will
+  mqtt::MessagePtr message = {};  // of a will, or a scheduled one
   uint64_t revision = 0;          // these two: see catalog::Entry
   uint64_t created = 0;
 };
@@ -230,9 +230,11 @@ struct StreamRange {
   uint64_t below = 0;       // 0: the queue is no stream
   std::string filter = {};  // the store may leave out the messages that do not match; empty: none
   bool backwards = false;   // the newest first; QueuePage::next is then the next `below`
+  std::vector<uint64_t> only = {};  // of scheduled messages: just those with these numbers
 };
 
-// Asks for the messages of a queue from a sequence on, in ascending order.
+// Asks for the messages of a queue from a sequence on, in ascending order. The number 0 of a
+// partition names its entries of the kind kScheduled, whose keys are the sequences.
 struct QueueRead {
   SessionKey key;
   uint64_t token = 0;  // of the asker; comes back with the page

@@ -212,12 +212,34 @@ session::EntryPage MemorySessionStore::Read(const session::EntryRead& request) c
   return page;
 }
 
+void MemorySessionStore::ReadScheduled(const session::QueueRead& request,
+                                       session::QueuePage* page) const {
+  const auto key = [&request](uint64_t number) {
+    return std::pair(request.key.partition,
+                     session::EntryName{EntryKind::kScheduled, EntryKeyOf(number)});
+  };
+  const auto add = [page](const session::StoredEntry& entry) {
+    page->entries.push_back({.sequence = BigEndianOf(entry.name.key), .message = entry.message});
+    page->next = page->entries.back().sequence + 1;
+  };
+  for (const uint64_t number : request.range.only) {
+    if (const auto found = entries_.find(key(number)); found != entries_.end()) add(found->second);
+  }
+  if (!request.range.only.empty()) return;
+  auto at = entries_.lower_bound(key(request.from));
+  const auto end = entries_.upper_bound(key(UINT64_MAX));
+  for (; at != end && page->entries.size() < request.max_messages; ++at)
+    add(at->second);
+  page->end = at == end;
+}
+
 session::QueuePage MemorySessionStore::Read(const session::QueueRead& request) const {
   session::QueuePage page;
   page.key = request.key;
   page.token = request.token;
   page.next = request.from;
   page.end = true;
+  if (request.key.number == 0) ReadScheduled(request, &page);
   const auto found = sessions_.find(request.key);
   if (found == sessions_.end()) return page;
   const std::map<uint64_t, StoredDelivery>& queue = found->second.queue;

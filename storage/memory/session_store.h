@@ -51,6 +51,7 @@ class MemorySessionStore final : public session::SessionStore {
 
  private:
   session::QueuePage Read(const session::QueueRead& request) const;
+  void ReadScheduled(const session::QueueRead& request, session::QueuePage* page) const;
   session::SessionPage Read(const session::SessionRead& request) const;
   session::EntryPage Read(const session::EntryRead& request) const;
 

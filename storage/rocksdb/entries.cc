@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
 #include "skein/storage/v1/record.pb.h"
@@ -45,7 +46,8 @@ std::optional<session::StoredEntry> DecodeEntry(std::string_view key, std::strin
   v1::PutEntry put;
   if (key.size() <= kEntryKindAt || !ParseProto(value, &put)) return std::nullopt;
   const auto kind = static_cast<EntryKind>(key[kEntryKindAt]);
-  if (NameOf(kind).empty() || put.has_message() != (kind == EntryKind::kWill)) return std::nullopt;
+  const bool has_message = kind == EntryKind::kWill || kind == EntryKind::kScheduled;
+  if (NameOf(kind).empty() || put.has_message() != has_message) return std::nullopt;
   return session::StoredEntry{{kind, std::string(key.substr(kEntryKindAt + 1))},
                               std::move(*put.mutable_value()),
                               put.has_message() ? DecodeMessage(put.message()) : mqtt::MessagePtr(),
@@ -73,6 +75,42 @@ session::EntryPage ReadEntryPage(Database* database, const rocksdb::Snapshot* sn
   }
   database->CheckRead(each.status(), "reading the entries");
   return page;
+}
+
+void ReadScheduledPage(Database* database, const session::QueueRead& request,
+                       session::QueuePage* page) {
+  const auto key_of = [&request](std::string_view key) {
+    return EntryStateKey(request.key.partition, static_cast<uint32_t>(EntryKind::kScheduled), key);
+  };
+  const auto add = [&](std::string_view key, std::string_view value) {
+    std::optional<session::StoredEntry> entry = DecodeEntry(key, value);
+    database->CheckRow(entry.has_value(), "a scheduled message");
+    if (!entry) return;
+    page->entries.push_back(
+        {.sequence = BigEndianOf(entry->name.key), .message = std::move(entry->message)});
+    page->next = page->entries.back().sequence + 1;
+  };
+  page->next = request.from;
+  page->end = true;
+  std::string value;
+  for (const uint64_t number : request.range.only) {
+    const std::string key = key_of(EntryKeyOf(number));
+    const rocksdb::Status found =
+        database->db()->Get({}, database->family(Family::kState), key, &value);
+    if (found.IsNotFound()) continue;
+    database->CheckRead(found, "reading a scheduled message");
+    add(key, value);
+  }
+  if (!request.range.only.empty()) return;
+  PrefixScan each(database, Family::kState, key_of({}), nullptr, key_of(EntryKeyOf(request.from)));
+  for (uint64_t bytes = 0;
+       each.valid() && page->entries.size() < request.max_messages && bytes < request.max_bytes;
+       each.Next()) {
+    bytes += each.value().size();
+    add(each.key(), each.value());
+  }
+  database->CheckRead(each.status(), "reading the scheduled messages");
+  page->end = !each.valid();
 }
 
 }  // namespace skein::storage

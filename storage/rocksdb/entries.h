@@ -35,4 +35,8 @@ std::optional<session::StoredEntry> DecodeEntry(std::string_view key, std::strin
 session::EntryPage ReadEntryPage(Database* database, const rocksdb::Snapshot* snapshot,
                                  const session::EntryRead& request);
 
+// Answers a read whose session number is 0, from the current state.
+void ReadScheduledPage(Database* database, const session::QueueRead& request,
+                       session::QueuePage* page);
+
 }  // namespace skein::storage

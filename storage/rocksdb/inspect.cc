@@ -116,7 +116,8 @@ void StoreView::ForEachSession(session::PartitionId partition, const SessionVisi
 
 void StoreView::ForEachEntry(session::PartitionId partition,
                              const std::function<void(const session::StoredEntry&)>& visit) {
-  const EntryKind last = partition == session::kNodeEntries ? kLastCatalogKind : kLastClientKind;
+  const EntryKind last =
+      partition == session::kNodeEntries ? kLastCatalogKind : EntryKind::kScheduled;
   for (std::optional<session::EntryName> next(std::in_place); next;) {
     session::EntryPage page = ReadEntryPage(database_.get(), nullptr, {partition, *next, last});
     for (const session::StoredEntry& entry : page.entries)

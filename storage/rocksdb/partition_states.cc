@@ -7,6 +7,7 @@
 #include "skein/storage/v1/state.pb.h"
 #include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/fatal.h"
 #include "storage/rocksdb/frame_applier.h"
 #include "storage/rocksdb/keys.h"
@@ -156,6 +157,10 @@ absl::Status PartitionStates::ReadPage(const session::QueueRead& request,
                                        session::QueuePage* page) {
   page->key = request.key;
   page->token = request.token;
+  if (request.key.number == 0) {
+    ReadScheduledPage(database_, request, page);
+    return absl::OkStatus();
+  }
   SessionRow row;
   bool found = false;
   bool cached = false;
