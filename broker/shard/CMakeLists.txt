@@ -27,7 +27,8 @@ skein_library(shard_core UNIT core
     clients/clients.cc clients/connect_handler.cc clients/declared_queues.cc clients/edge_permits.cc clients/edge_router.cc
     clients/forced_closes.cc clients/lifecycle.cc clients/load_shedder.cc clients/packet_handler.cc clients/packet_reader.cc
     clients/persisted_wills.cc clients/publish_handler.cc clients/rate_limiter.cc clients/relayed_clients.cc clients/relays.cc
-    clients/session_manager.cc clients/subscribe_handler.cc clients/timers.cc clients/topic_questions.cc clients/wills.cc
+    clients/session_manager.cc clients/subscribe_handler.cc clients/taken_messages.cc clients/timers.cc clients/topic_questions.cc
+    clients/wills.cc
     quotas/full_portions.cc quotas/full_queues.cc quotas/quota_enforcer.cc
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
@@ -41,7 +42,9 @@ skein_library(shard_core UNIT core
     catalog/catalog_requests.cc catalog/stored_table.cc
     retained/anti_entropy.cc retained/comparison.cc retained/failure_review.cc retained/range_sender.cc retained/retained_range.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc
+    schedule/envelope.cc schedule/room.cc schedule/schedule.cc
     queues/drop_report.cc
+    publish/due_messages.cc
     groups/borrower.cc groups/job_reader.cc groups/queue_advice.cc groups/queue_followers.cc
     route_sync/enlistment.cc route_sync/route_check.cc
     jobs/ack_deadlines.cc jobs/dead_letter_replays.cc jobs/job_failures.cc jobs/job_puller.cc jobs/job_purges.cc jobs/job_taker.cc
@@ -53,7 +56,7 @@ skein_library(shard_core UNIT core
     quotas/tenant_queues.cc quotas/user_scale.cc
     partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc partition/wind_down.cc
     inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/password_scan.cc
-    inspect/filling_queue.cc inspect/fullest_queues.cc inspect/pending_scans.cc inspect/queue_forecast.cc
+    inspect/filling_queue.cc inspect/fullest_queues.cc inspect/pending_scans.cc inspect/queue_forecast.cc inspect/scheduled_scans.cc
     inspect/dead_letter_sweeps.cc inspect/question_queue.cc inspect/route_scan.cc inspect/withdrawals.cc inspect/work_queue_scan.cc
     node/session_purge.cc node/startup.cc node/tenant_purge.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map

@@ -35,8 +35,8 @@ BACKWARD_REFERENCES = 13  # from a part of the shard to one that is declared lat
 # The folders of broker/, and those of broker/shard. Each may include itself and those before it, so none is in a cycle.
 BROKER = ("base", "mqtt", "net", "routing", "access", "session", "rules", "connectors", "shard", "server", "admin")
 KERNEL = ("stamps", "trace", "replication", "topology", "kernel")
-SUBJECTS = ("acks", "catalog", "retained", "receipts", "queues", "groups", "route_sync", "publish", "jobs", "streams", "clients",
-            "quotas", "partition", "inspect")
+SUBJECTS = ("acks", "catalog", "retained", "receipts", "schedule", "queues", "groups", "route_sync", "publish", "jobs", "streams",
+            "clients", "quotas", "partition", "inspect")
 SHARD = (*KERNEL, *SUBJECTS, "node")
 
 

@@ -16,6 +16,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/hash.h"
 #include "broker/mqtt/codec.h"
+#include "broker/mqtt/due.h"
 #include "broker/shard/acks/hold_queue.h"
 #include "broker/shard/clients/rate_limiter.h"
 #include "broker/shard/clients/relay.h"
@@ -32,7 +33,7 @@ inline uint64_t TopicBit(std::string_view topic) {
 // session. A retained message may have to wait behind an older one.
 inline bool IsRoutableAtEdge(const mqtt::Publish& publish, uint64_t qos0_topics) {
   return publish.qos == Qos::kAtLeastOnce && !publish.retain && !publish.topic.starts_with('$') &&
-         !publish.properties.Has(mqtt::PropertyId::kTopicAlias) &&
+         !publish.properties.Has(mqtt::PropertyId::kTopicAlias) && !mqtt::AsksForDueTime(publish) &&
          (qos0_topics == 0 || (qos0_topics & TopicBit(publish.topic)) == 0);
 }
 

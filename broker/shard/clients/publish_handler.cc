@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/time_text.h"
+#include "broker/shard/publish/due_time.h"
 #include "broker/shard/publish/payload_checks.h"
 
 namespace skein::shard::publish {
@@ -24,6 +26,9 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     return Refuse(connection, excess->error);
   }
   if (publish_.properties.Has(PropertyId::kTopicAlias) && !ResolveAlias(connection)) return;
+  due_ = {};
+  if (mqtt::AsksForDueTime(publish_)) [[unlikely]]
+    TakeDueTime();
   if (connection.prefix_bytes != 0 && !EnterTenant(connection)) return;
   Session& session = sessions_[connection.session];
   if (tracing_.observes_packets()) [[unlikely]] {
@@ -31,11 +36,12 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     if (tracing_.on()) Trace(connection, session, trace::Step::kReceived, {});
   }
   if (!Accept(connection, session)) return;
-  if (intake_.NeedsCheck(publish_) && !PassesChecks(connection, session)) [[unlikely]]
+  if ((due_.asked() || intake_.NeedsCheck(publish_)) && !PassesChecks(connection, session))
+      [[unlikely]]
     return;
   if (connection.refusing && IsBehindRefusal(connection, session)) [[unlikely]]
     return;
-  if (connection.edge) permits_.OnPublish(connection, publish_, MustDelay(session));
+  if (connection.edge) permits_.OnPublish(connection, publish_, due_.asked() || MustDelay(session));
   Deliver(connection, session);
 }
 
@@ -104,6 +110,13 @@ bool PublishHandler::ResolveAlias(Connection& connection) {
   return true;
 }
 
+[[gnu::noinline]] void PublishHandler::TakeDueTime() {
+  due_ = JudgeDueTime(env_, publish_.topic, publish_.properties.raw);
+  if (due_.at == kNever) return;
+  publish_.topic = mqtt::FinalTopicOf(publish_.topic);
+  publish_.topic_levels = static_cast<uint16_t>(std::ranges::count(publish_.topic, '/') + 1);
+}
+
 [[gnu::noinline]] bool PublishHandler::EnterTenant(Connection& connection) {
   const Session& session = sessions_[connection.session];
   if (!mounter_.Mount(env_.tenants.PrefixOf(session), connection.mounts_response, &publish_)) {
@@ -141,6 +154,7 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
         return false;
     }
   }
+  if (due_.error.rule != nullptr) return true;  // it has no topic yet that rights could apply to
   const bool may = access_.MayPublish(connection, session, publish_.topic, publish_.retain);
   if (tracing_.on()) [[unlikely]]
     Trace(connection, session, may ? trace::Step::kAllowed : trace::Step::kDenied, {});
@@ -149,8 +163,12 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
 }
 
 [[gnu::noinline]] bool PublishHandler::PassesChecks(Connection& connection, Session& session) {
+  if (due_.error.rule != nullptr) {
+    RefuseAtLimit(connection, session, due_.error);
+    return false;
+  }
   PublishIntake::Findings found =
-      intake_.Check(publish_, {session.client_id(), session.user_name()});
+      intake_.Check(publish_, {session.client_id(), session.user_name()}, due_.asked());
   if (!found.any()) return true;
   intake_.SpareOwnQueue(publish_, session, &found.room);
   const bool of_one_tenant =
@@ -283,9 +301,11 @@ void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
   if (publish_.qos == Qos::kExactlyOnce && connection.v5()) {
     sessions_[connection.session].inbound().Forget(publish_.packet_id);
   }
-  promises_.Ack(connection, {},
-                publish_.qos == Qos::kAtLeastOnce ? PacketType::kPuback : PacketType::kPubrec,
-                publish_.packet_id, connection.v5() ? reason : ReasonCode::kSuccess);
+  promises_.AckRefusal(
+      connection,
+      {publish_.qos == Qos::kAtLeastOnce ? PacketType::kPuback : PacketType::kPubrec,
+       publish_.packet_id, connection.v5() ? reason : ReasonCode::kSuccess},
+      due_.error.rule);
 }
 
 void PublishHandler::RefuseFull(Connection& connection, Session& session, DropReason reason) {
@@ -298,7 +318,9 @@ void PublishHandler::RefuseFull(Connection& connection, Session& session, DropRe
 
 // MQTT has no answer to QoS 0, but each HTTP request needs one.
 void PublishHandler::TellFateOfQos0(Connection& connection, ReasonCode reason) {
-  if (connection.http) promises_.Ack(connection, {}, PacketType::kPuback, /*id=*/0, reason);
+  if (connection.http)
+    promises_.AckRefusal(connection, {PacketType::kPuback, /*packet_id=*/0, reason},
+                         due_.error.rule);
 }
 
 bool PublishHandler::IsBehindRefusal(Connection& connection, Session& session) {
@@ -344,12 +366,24 @@ session::PartitionId PublishHandler::WillPartitionOf(const Session& session,
                    : kNoPartition;
 }
 
+[[gnu::noinline]] mqtt::MessagePtr PublishHandler::Seal(const Connection& connection,
+                                                        const Session& session,
+                                                        const mqtt::Message& message) {
+  if (tracing_.on())
+    Trace(connection, session, trace::Step::kAllowed, "scheduled for " + TimeText(due_.at));
+  publish_.retain = false;  // the envelope is not
+  return schedule::Seal(message, due_.at,
+                        {session::PartitionKey(session.client_id()), session.user_name()});
+}
+
 void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
+  if (due_.at != kNever) [[unlikely]]
+    message = Seal(connection, session, *message);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
   if (publish_.qos == Qos::kAtMostOnce) {
     const Dispatcher::Outcome outcome = dispatcher_.Publish(message, nullptr);
-    if (IsWanted(outcome, *message, connection.http)) return;
+    if (dispatcher_.IsWanted(outcome, *message, connection.http)) return;
     // What is retained is not lost.
     if (!outcome.matched && !publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
     return TellFateOfQos0(connection, ReasonCode::kNoMatchingSubscribers);
@@ -364,7 +398,8 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
     env_.stats.Drop(DropReason::kNoSubscriber);
   ReasonCode reason = ReasonCode::kSuccess;
   if (outcome.retained_full && connection.hears_refusals()) reason = ReasonCode::kQuotaExceeded;
-  if (connection.v5() && !outcome.retained_full && !IsWanted(outcome, *message, connection.http))
+  if (connection.v5() && !outcome.retained_full &&
+      !dispatcher_.IsWanted(outcome, *message, connection.http))
     reason = ReasonCode::kNoMatchingSubscribers;
   if (connection.internal && !once && !outcome.refused) [[unlikely]] {
     // What refuses only during the delivery is the tenant's portion of a shared queue.
@@ -386,7 +421,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
       publication.packet_id = publish_.packet_id;
       publication.refused |= gate.refused;
     } else if (gate.refused) {
-      connection.half_delivered |= IsHalfDelivered(options.dedup);
+      connection.half_delivered |= taken_.IsHalfDelivered(options.dedup);
       // Until the client has been told.
       inbound.Unsettle(publish_.packet_id, id, ContentHash(publish_.topic, publish_.payload));
     } else {
@@ -405,20 +440,18 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
 // On the only shard of a node it never leaves: what it leads to is in one commit with it.
 bool PublishHandler::MustDelay(const Session& session) const {
   if (!session.recorded() || !cluster_.has_others()) return false;
-  return publish_.qos == Qos::kExactlyOnce ||
-         (!delayed_.empty() && delayed_of_.contains(session.token()));
+  return publish_.qos == Qos::kExactlyOnce || taken_.HasAnyOf(session.token());
 }
 
 void PublishHandler::Delay(Connection& connection, Session& session, mqtt::MessagePtr message) {
-  Delayed& delayed = delayed_.emplace_back();
+  TakenMessages::Taken delayed;
   delayed.message = std::move(message);
   delayed.dedup = DedupIdOf(session);
   delayed.will_partition = WillPartitionOf(session, *delayed.message);
   delayed.v5 = connection.hears_refusals();
   delayed.http = connection.http;
   delayed.lsn = journal_.last();
-  ++delayed_of_[session.token()];
-  if (publish_.qos == Qos::kAtMostOnce) return;
+  if (publish_.qos == Qos::kAtMostOnce) return taken_.Add(std::move(delayed));
   Gate gate;
   gate.publication = delayed.number = tracker_.Open(delayed.message, delayed.dedup.id);
   if (publish_.qos == Qos::kExactlyOnce) {
@@ -432,48 +465,8 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
   }
   promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess,
                        tracing_.on() ? &delayed.message : nullptr);
+  taken_.Add(std::move(delayed));
   env_.timing.at_hand = false;
-}
-
-void PublishHandler::ReleaseDelayed(session::Lsn durable) {
-  while (!delayed_.empty() && delayed_.front().lsn <= durable) {
-    Delayed delayed = std::move(delayed_.front());
-    delayed_.pop_front();
-    const auto others = delayed_of_.find(delayed.message->publisher());
-    if (--others->second == 0) delayed_of_.erase(others);
-    Release(std::move(delayed));
-  }
-}
-
-void PublishHandler::Release(Delayed delayed) {
-  if (delayed.refused) return;
-  Gate gate;
-  Dispatcher::Options options;
-  options.dedup = delayed.dedup;
-  options.number = delayed.number;
-  options.will_partition = delayed.will_partition;
-  const bool waits = delayed.number != kNoPublication;
-  const Dispatcher::Outcome outcome =
-      dispatcher_.Publish(delayed.message, waits ? &gate : nullptr, options);
-  if (!outcome.matched && !outcome.refused && !delayed.message->retain())
-    env_.stats.Drop(DropReason::kNoSubscriber);
-  if (!waits) return;
-  if (gate.refused) {
-    tracker_.Find(delayed.number)->half_delivered |= IsHalfDelivered(delayed.dedup);
-    RefuseDelayedOf(delayed.message->publisher());
-  }
-  tracker_.Find(delayed.number)->unwanted =
-      delayed.v5 && !IsWanted(outcome, *delayed.message, delayed.http);
-  tracker_.Answer(tracker_.Asked(delayed.number), gate.lsn,
-                  gate.refused || (delayed.v5 && outcome.retained_full));
-}
-
-// Their replies become refusals now, not when their turn comes: IsBehindRefusal() looks at those.
-void PublishHandler::RefuseDelayedOf(uint64_t publisher) {
-  for (Delayed& later : delayed_) {
-    if (later.number == kNoPublication || later.message->publisher() != publisher) continue;
-    if (!std::exchange(later.refused, true)) tracker_.Answered(later.number, /*refused=*/true);
-  }
 }
 
 void PublishHandler::OnPubrel(Connection& connection, const mqtt::Ack& ack) {

@@ -1,23 +1,21 @@
 // PUBLISH from a client, up to its acknowledgement.
 //
 // Purpose: topic alias, Receive Maximum, access rules, limits; then the message goes to the
-// Dispatcher. A QoS 2 message leaves a durable session when it is durable that it was taken: one
-// that is not known after a restart has never left, and one that is keeps its deduplication id.
-// Thread: confined to the shard. Limits: kMaxDelayed messages wait for that, then publishers are
-// not read.
+// Dispatcher, in an envelope if it has a due time. Thread: confined to the shard. Limits: those of
+// TakenMessages.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <string>
 #include <string_view>
 
-#include "absl/container/flat_hash_map.h"
 #include "broker/mqtt/codec.h"
+#include "broker/mqtt/due.h"
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/clients/edge_permits.h"
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/rate_limiter.h"
+#include "broker/shard/clients/taken_messages.h"
 #include "broker/shard/kernel/mount.h"
 #include "broker/shard/publish/dispatcher.h"
 #include "broker/shard/publish/promises.h"
@@ -29,8 +27,6 @@ class PublishHandler final : public Module,
                              private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
                                           Permissions, Tracing, Diagnostics> {
  public:
-  static constexpr size_t kMaxDelayed = 16'384;
-
   PublishHandler(Uses uses, clients::Access* access, PublishIntake* intake, Dispatcher* dispatcher,
                  AckTracker* tracker, Promises* promises, clients::Lifecycle* lifecycle,
                  clients::RateLimiter* rates, clients::EdgePermits* permits)
@@ -51,26 +47,16 @@ class PublishHandler final : public Module,
 
   // What waited for that goes on.
   bool OnDurable(session::Lsn durable) override {
-    if (!delayed_.empty()) ReleaseDelayed(durable);
+    if (!taken_.empty()) taken_.ReleaseUpTo(durable);
     return false;
   }
-  bool congested() const { return delayed_.size() >= kMaxDelayed; }
+  bool congested() const { return taken_.congested(); }
 
  private:
-  // A message that does not leave its session yet.
-  struct Delayed {
-    session::Lsn lsn = {};
-    mqtt::MessagePtr message;
-    PublicationId number = kNoPublication;  // none at QoS 0
-    DedupId dedup;
-    session::PartitionId will_partition = kNoPartition;
-    bool v5 = false;
-    bool http = false;
-    bool refused = false;  // one before it was, see Connection::refusing
-  };
-
   // False: the connection has been closed.
   bool ResolveAlias(Connection& connection);
+  // Sets due_, and leaves the final topic in the packet.
+  void TakeDueTime();
   bool EnterTenant(Connection& connection);
   bool Accept(Connection& connection, session::Session& session);
   // False: the message has been refused, and nobody has been given it.
@@ -85,12 +71,11 @@ class PublishHandler final : public Module,
   // See Dispatcher::Options::will_partition.
   session::PartitionId WillPartitionOf(const session::Session& session,
                                        const mqtt::Message& message) const;
+  mqtt::MessagePtr Seal(const Connection& connection, const session::Session& session,
+                        const mqtt::Message& message);
   void Deliver(Connection& connection, session::Session& session);
   bool MustDelay(const session::Session& session) const;
   void Delay(Connection& connection, session::Session& session, mqtt::MessagePtr message);
-  void ReleaseDelayed(session::Lsn durable);
-  void Release(Delayed delayed);
-  void RefuseDelayedOf(uint64_t publisher);
   void Refuse(Connection& connection, const mqtt::Error& error) {
     lifecycle_.Close(connection, error);
   }
@@ -101,15 +86,6 @@ class PublishHandler final : public Module,
   void AnswerRefused(Connection& connection, mqtt::ReasonCode reason);
   void Trace(const Connection& connection, const session::Session& session, trace::Step step,
              std::string_view why);
-  // A caller by HTTP asks whether a device gets its message. To a device, a connector is a
-  // subscriber.
-  bool IsWanted(const Dispatcher::Outcome& outcome, const mqtt::Message& message, bool http) {
-    return http ? dispatcher_.FindsReceiver(outcome, message) : outcome.matched;
-  }
-  // The client repeats a message for which DoubtfulAcks may have closed its last connection.
-  bool IsHalfDelivered(DedupId dedup) const {
-    return dedup.repeated && !cluster_.MayPromise(env_.now);
-  }
 
   clients::Access& access_;
   PublishIntake& intake_;
@@ -121,8 +97,8 @@ class PublishHandler final : public Module,
   clients::EdgePermits& permits_;
   mqtt::Publish publish_;  // the packet at hand; reused, so that it costs no initialisation
   tenants::Mounter mounter_;
-  std::deque<Delayed> delayed_;                         // by lsn
-  absl::flat_hash_map<uint64_t, uint32_t> delayed_of_;  // by publisher, how many
+  mqtt::Due due_;  // of the packet at hand
+  TakenMessages taken_{*this, &dispatcher_, &tracker_};
 };
 
 }  // namespace skein::shard::publish

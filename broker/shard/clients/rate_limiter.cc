@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/shard/publish/due_time.h"
 
 namespace skein::shard::clients {
 namespace {
@@ -55,7 +56,8 @@ void RateLimiter::FindTopicLimits(const Connection& connection, const mqtt::Fram
   if (own.empty() && connection.aliases != nullptr &&
       publish_.properties.topic_alias - size_t{1} < connection.aliases->inbound.size())
     own = connection.aliases->inbound[publish_.properties.topic_alias - 1U];
-  topic_.assign(env_.tenants.PrefixOf(sessions_[connection.session])).append(own);
+  topic_.assign(env_.tenants.PrefixOf(sessions_[connection.session]))
+      .append(publish::FinalTopicOf(env_, own));
   for (const uint32_t position : env_.definitions.Of(topic_).topic_limits)
     limits_.push_back(&env_.options.topic_limits[position]);
 }

@@ -10,6 +10,7 @@
 #include "broker/mqtt/codec.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/clients/auto_filters.h"
+#include "broker/shard/publish/due_time.h"
 
 namespace skein::shard::clients {
 
@@ -74,7 +75,8 @@ void TopicQuestions::AddPublish(const Connection& connection, const mqtt::Frame&
   if (publish.topic.empty() && connection.aliases != nullptr && alias > 0 &&
       alias <= connection.aliases->inbound.size())
     publish.topic = connection.aliases->inbound[alias - 1];
-  AddQuestion({TopicQuestion::Action::kPublish, std::string(publish.topic)});
+  AddQuestion(
+      {TopicQuestion::Action::kPublish, std::string(publish::FinalTopicOf(env_, publish.topic))});
 }
 
 void TopicQuestions::AddSubscribe(const Connection& connection, const mqtt::Frame& frame) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/shard/jobs/queue_walker.h"
+#include "broker/shard/publish/due_time.h"
 #include "broker/shard/publish/payload_checks.h"
 
 namespace skein::shard::inspect {
@@ -39,6 +40,14 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
 }
 
 std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr message) {
+  const mqtt::Due due = publish::JudgeDueTime(env_, message->topic(), message->properties());
+  if (due.error.rule != nullptr)
+    return std::make_shared<Sent>(Sent{.failed_check = due.error.rule});
+  if (due.asked()) {
+    mqtt::Message::Init init = message->ToInit();
+    init.topic = mqtt::FinalTopicOf(init.topic);
+    message = message->With(init);
+  }
   if (const auto verdict = publish::RunChecks(env_, {message->ToInit()}); verdict.refused)
     return std::make_shared<Sent>(Sent{.failed_check = verdict.why});
   if (const auto& stamps = env_.definitions.Of(message->topic()).stamps; stamps.covered()) {
@@ -47,9 +56,10 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr messa
     stamps.Apply({}, &init, &stamped, &env_.stats);
     message = mqtt::Message::Make(init);
   }
-  auto sent = std::make_shared<Sent>();
-  sent->refused = !Admits(message->topic()) || dispatcher_.LacksRoomFor(*message);
+  auto sent = std::make_shared<Sent>(Sent{.due = due.at});
+  sent->refused = !Admits(message->topic()) || (!due.asked() && dispatcher_.LacksRoomFor(*message));
   if (sent->refused) return sent;
+  if (due.asked()) message = schedule::Seal(*message, due.at, {});
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();
   publish::Dispatcher::Options options;

@@ -53,7 +53,8 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
     bool refused = false;        // a durable session could not take it, or its topic is too large
     session::Lsn lsn = {};
     bool answered = true;           // by all it went to
-    std::string failed_check = {};  // why a check has refused it
+    std::string failed_check = {};  // why a check has refused it, or its due time is wrong
+    TimeMs due = kNever;
   };
   // As from a client without access rules and rates; received now.
   std::shared_ptr<Sent> Publish(mqtt::MessagePtr message);

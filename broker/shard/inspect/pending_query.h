@@ -39,8 +39,17 @@ struct PendingRow {
   bool sent = false;
 };
 
+struct ScheduledRow {
+  std::string topic;
+  std::string id;  // empty: it has none
+  TimeMs due_at = 0;
+  TimeMs received_at = 0;
+};
+
 struct PendingReport {
   std::vector<PendingRow> rows;
+  std::vector<ScheduledRow> scheduled_rows;
+  uint64_t scheduled = 0;  // messages; after a withdrawal, those that were being published
   uint64_t clients = 0;  // for which a message waits; after a withdrawal, one that it had to leave
   uint64_t offline = 0;  // of those
   // Messages by the name of the rule that delays them; after a withdrawal, those that were due.

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "broker/mqtt/client_codec.h"
-#include "broker/routing/topic.h"
 #include "broker/session/client_hash.h"
+#include "broker/shard/inspect/pending_selection.h"
 #include "broker/shard/queues/connector_holds.h"
 
 namespace skein::shard::inspect {
@@ -25,15 +25,6 @@ bool IsPending(const session::StoredDelivery& entry, const PendingQuery& query, 
   const mqtt::Message& message = *entry.message;
   return (entry.packet_id != 0 || !message.expired(now)) &&
          (query.id.empty() || mqtt::PropertiesOf(message).correlation_data == query.id);
-}
-
-bool MatchesFilter(const mqtt::Message& message, const PendingQuery& query) {
-  return query.filter.empty() || routing::TopicMatchesFilter(message.topic(), query.filter);
-}
-
-// A delayed message has no receiver yet, so only a tenant's prefix can select it.
-bool IsDelayedForPrefix(const Env& env, const mqtt::Message& message, const PendingQuery& query) {
-  return query.id_prefix.empty() || query.id_prefix == env.tenants.HolderOfTopic(message.topic());
 }
 
 // An operator or an HTTP caller has published it, or it is a scheduled command that became due.
@@ -60,9 +51,7 @@ bool LooksLikeRequest(const mqtt::Message& message) {
 bool IsMeantById(const Env& env, const QueueRules& rules, const mqtt::Message& message,
                  const PendingQuery& query) {
   if (query.id.empty()) return true;
-  const std::string holder = env.tenants.HolderOfTopic(message.topic());
-  const bool in_tenant =
-      query.id_prefix.starts_with(holder) || env.tenants.HolderOfTopic(query.filter) == holder;
+  const bool in_tenant = IsInTenantOfQuery(env, message.topic(), query);
   const bool is_certain =
       IsKnownAsCommand(rules, message) || (!query.filter.empty() && !query.filter.ends_with('#'));
   if (query.withdraws) return is_certain && in_tenant;
@@ -150,11 +139,11 @@ jobs::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::S
 bool PendingScans::Selects(Scan* scan, const Visit& visit, const mqtt::Message& message) {
   const PendingQuery& query = scan->query;
   const bool of_client = visit.rule.empty();
-  const bool in_scope =
-      MatchesFilter(message, query) && (of_client || IsDelayedForPrefix(env_, message, query));
+  const bool in_scope = MatchesFilter(message.topic(), query) &&
+                        (of_client || IsDelayedForPrefix(env_, message.topic(), query));
   if (in_scope && IsMeantById(env_, quota_.rules, message, query)) return true;
   const bool may_be_meant = of_client ? in_scope
-                                      : IsDelayedForPrefix(env_, message, query) ||
+                                      : IsDelayedForPrefix(env_, message.topic(), query) ||
                                             env_.tenants.HolderOfTopic(message.topic()).empty();
   if (may_be_meant) scan->report->other_topic = message.topic();
   return false;

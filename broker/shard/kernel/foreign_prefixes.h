@@ -17,7 +17,7 @@ struct ForeignPrefix {
 };
 
 inline constexpr auto kForeignPrefixes = std::to_array<ForeignPrefix>({
-    {"$delayed/", "use a rule with a `delay`"},
+    {"$delayed/", "it schedules only a PUBLISH, and needs cluster version 6"},
     {"$exclusive/", "use $share/ with the strategy sticky"},
     {"$oshare/", "use $share/ with the strategy hash_client"},
     {"$local/", "use $share/ with the strategy local_first"},

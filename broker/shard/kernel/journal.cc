@@ -53,6 +53,9 @@ void Journal::AppendToStore(const session::SessionKey& key, const session::Recor
   if (enqueued != nullptr)
     waiting_bytes_.Add(last_, enqueued->cost(), *enqueued->message,
                        SharedBytes(*enqueued->message) > 0);
+  if (const auto* const entry = std::get_if<session::PutEntry>(&body); entry && entry->message)
+      [[unlikely]]
+    waiting_bytes_.Add(last_, entry->message->cost(), *entry->message, /*shared=*/false);
 }
 
 [[gnu::noinline]] session::Lsn Journal::AppendIfBorrowed(const session::SessionKey& key,

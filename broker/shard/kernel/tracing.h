@@ -42,7 +42,8 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "a subscriber's queue is full; the publish is refused",
     "the tenant's queues are full, and this is the largest: its max_queued_bytes",
     "a member of its shared group answered with an error code",
-    "QoS 0, and no worker could take the job at once; the queue has queue_qos0: false"};
+    "QoS 0, and no worker could take the job at once; the queue has queue_qos0: false",
+    "scheduled messages have used up their room; the publish is refused"};
 
 inline std::string_view DropText(DropReason reason) {
   return kDropTexts[static_cast<size_t>(reason)];

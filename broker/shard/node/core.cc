@@ -49,6 +49,7 @@ void Core::FinishRecovery() {
 void Core::BeginStop() {
   stopping_ = true;
   state_.journal.BeginStop();
+  due_.BeginStop();
   forwarder_.BeginStop();
   retained_.BeginStop();
   drain_.DisconnectAll();

@@ -41,7 +41,7 @@ class Core : private Parts {
   void BeginStop();
   bool stopped() const {
     return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() &&
-           groups_.borrower().idle() && retained_.idle();
+           groups_.borrower().idle() && retained_.idle() && due_.idle();
   }
   bool needs_other_shards() const {
     return !groups_.borrower().idle() ||
@@ -66,6 +66,8 @@ class Core : private Parts {
   inspect::OperatorDesk& desk() { return desk_; }
   receipts::Withdrawals& withdrawals() { return withdrawals_; }
   inspect::PendingScans& pending_scans() { return pending_scans_; }
+  inspect::ScheduledScans& scheduled_scans() { return scheduled_scans_; }
+  schedule::Schedule& schedule() { return schedule_; }
   inspect::DeadLetterSweeps& dead_letter_sweeps() { return dead_letter_sweeps_; }
   catalog::CatalogKeeper& catalog_keeper() { return catalog_; }
   publish::HintQueue& hints() { return hints_; }

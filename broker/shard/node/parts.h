@@ -32,6 +32,7 @@
 #include "broker/shard/inspect/dead_letter_sweeps.h"
 #include "broker/shard/inspect/operator_desk.h"
 #include "broker/shard/inspect/pending_scans.h"
+#include "broker/shard/inspect/scheduled_scans.h"
 #include "broker/shard/inspect/withdrawals.h"
 #include "broker/shard/jobs/jobs.h"
 #include "broker/shard/kernel/state.h"
@@ -40,6 +41,7 @@
 #include "broker/shard/partition/ownership.h"
 #include "broker/shard/publish/deliverer.h"
 #include "broker/shard/publish/dispatcher.h"
+#include "broker/shard/publish/due_messages.h"
 #include "broker/shard/publish/fanout.h"
 #include "broker/shard/publish/forwarder.h"
 #include "broker/shard/publish/hint_queue.h"
@@ -73,11 +75,12 @@ class Parts {
         state_.journal, timers_, dismissals_, surplus_, retained_outlet_, fanout_, retained_,
         queues_.holds(),
         // Partitions arrive and leave before the modules run that have waited for them.
-        ownership_.copies(), ownership_.handover(), window_, hints_, groups_.copies(),
+        ownership_.copies(), ownership_.handover(), window_, schedule_, hints_, groups_.copies(),
         jobs_.ended(), jobs_.lender(), groups_.borrower(), declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, held_wills_, pending_receipts_, presence_, manager_,
         jobs_.ordered_queues(), jobs_.ordered_workers(), jobs_.backlogs(), jobs_.puller(), jobs_,
+        due_,
         // Messages go on to other shards and nodes.
         search_, forwarder_, retained_.quorum(), jobs_.offers(), jobs_.receiver(),
         // The way back: these find out what is complete, and Promises then releases the replies.
@@ -93,7 +96,7 @@ class Parts {
   template <class Visit>
   void WithReaders(Visit visit) {
     visit(queues_.stored(), window_, queues_.trimmer(), hints_, jobs_, withdrawals_, pending_scans_,
-          dead_letter_sweeps_, streams_, desk_);
+          dead_letter_sweeps_, streams_, desk_, due_, scheduled_scans_);
   }
 
   // Gives the mail to each module that has an OnMail() for its kind.
@@ -120,6 +123,7 @@ class Parts {
                              jobs_.ordered_queues().OnRemoved(session, sequence);
                          }};
   publish::DedupWindow window_{uses_};
+  schedule::Schedule schedule_{uses_, &window_};
   publish::HoldQueue hold_{uses_};
   publish::AckTracker tracker_{uses_, &hold_};
   groups::Groups groups_{
@@ -155,6 +159,7 @@ class Parts {
                                 [this](session::Session* worker) { jobs_.OnRoom(worker); }};
   receipts::Withdrawals withdrawals_{uses_, &queues_.stored(), &deliverer_};
   inspect::PendingScans pending_scans_{uses_, &withdrawals_, &receipts_, &deliverer_};
+  inspect::ScheduledScans scheduled_scans_{uses_, &schedule_};
   inspect::DeadLetterSweeps dead_letter_sweeps_{uses_, &queues_.stored(), &deliverer_};
   publish::Fanout fanout_{uses_,
                           &deliverer_,
@@ -169,9 +174,11 @@ class Parts {
   publish::JobSearch search_{uses_, &window_};
   publish::Forwarder forwarder_{uses_,      &fanout_,   &tracker_,  &hold_,
                                 &hints_,    &window_,   &search_,   &groups_.picker(),
-                                &receipts_, &retained_, &doubtful_, &groups_.paused()};
-  publish::Dispatcher dispatcher_{uses_,      &fanout_,   &forwarder_,      &tracker_,
-                                  &receipts_, &retained_, &groups_.paused()};
+                                &receipts_, &retained_, &doubtful_, &groups_.paused(),
+                                &schedule_};
+  publish::Dispatcher dispatcher_{uses_,      &fanout_,   &forwarder_,       &tracker_,
+                                  &receipts_, &retained_, &groups_.paused(), &schedule_};
+  publish::DueMessages due_{uses_, &schedule_, &dispatcher_, &receipts_};
   publish::PublishIntake intake_{uses_, &dispatcher_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   clients::RateLimiter rates_{uses_};

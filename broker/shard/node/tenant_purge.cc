@@ -140,6 +140,7 @@ void TenantPurge::BeginSync(Core* core) {
     if (queue.user == holder) ++result_.found;
   }
   if (!core->hints().empty()) ++result_.found;
+  result_.found += core->schedule().RemoveOfHolder(tenants::IdPrefixOf(tenant_), kMostRemoved);
   reader_.reset();
   last_record_ = core->state().journal.last();
   phase_ = Phase::kSync;

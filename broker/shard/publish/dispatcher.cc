@@ -26,7 +26,10 @@ retained::Retained::Publish ToRetain(const mqtt::MessagePtr& message, Gate* gate
 
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
                                         const Options& options) {
-  if (message->topic().starts_with('$') && IsForgedOutOfLine(env_, *message)) return {};
+  if (message->topic().starts_with('$')) [[unlikely]] {
+    if (IsForgedOutOfLine(env_, *message)) return {};
+    if (schedule::IsEnvelope(*message)) return PublishEnvelope(message, gate, options);
+  }
   if (!env_.options.streams.empty() && LacksIdentity(env_, *message)) [[unlikely]]
     return PublishWithIdentity(*message, gate, options);
   if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
@@ -45,7 +48,7 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* g
 
 [[gnu::noinline]] bool Dispatcher::FindsReceiver(const Outcome& outcome,
                                                  const mqtt::Message& message) {
-  if (!outcome.matched) return false;
+  if (!outcome.matched || schedule::IsEnvelope(message)) return outcome.matched;
   if (!cluster_.has_others()) return fanout_.HasReceiver(message.topic());
   bool found = !cluster_.routes_missing().empty();
   env_.Routes()->ForEachMatch(message.topic(), [&](std::string_view filter, auto shares) {
@@ -226,6 +229,30 @@ void Dispatcher::RetainEverywhere(Passage* passage) {
   publication.scope = passage->plan.all_here ? nullptr : &scope;
   const bool later = passage->sliced && passage->gate != nullptr;
   matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
+}
+
+// Each has a deduplication id, by which its partition's owner sees that it has had to wait.
+[[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishEnvelope(const mqtt::MessagePtr& envelope,
+                                                                  Gate* gate, Options options) {
+  Gate nobody;
+  if (!cluster_.has_others()) {
+    schedule_.Add(envelope, options.dedup, gate == nullptr ? &nobody : gate);
+    return {.matched = true, .refused = gate != nullptr && gate->refused};
+  }
+  const session::PartitionId partition =
+      schedule::PartitionOfTopic(schedule::Open(*envelope).message.topic, env_.options.partitions);
+  Forwarder::Plan& plan = forwarder_.planner().PlanEnvelope(partition, *envelope);
+  if (const auto reason = gate ? forwarder_.planner().WhyNoPromise(plan, *envelope) : std::nullopt)
+    return Refuse(*envelope, *reason, gate);
+  if (options.dedup.id == 0) options.dedup.id = NewDedupId();
+  if (options.number != kNoPublication) tracker_.Find(options.number)->dedup_id = options.dedup.id;
+  const bool here = !plan.here.scope.empty();
+  Passage passage{envelope, options, plan, gate, options.number};
+  SendToOthers(&passage);
+  if (here)
+    schedule_.Add(envelope, options.dedup, passage.gate == nullptr ? &nobody : passage.gate);
+  if (passage.number != options.number) tracker_.Leave(passage.number, passage.gate);
+  return {.matched = true, .refused = gate != nullptr && gate->refused};
 }
 
 [[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,

@@ -26,7 +26,7 @@ class Dispatcher
  public:
   Dispatcher(Uses uses, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
              receipts::Receipts* receipts, retained::Retained* retained,
-             groups::PausedGroups* paused)
+             groups::PausedGroups* paused, schedule::Schedule* schedule)
       : Uses(uses),
         fanout_(*fanout),
         forwarder_(*forwarder),
@@ -34,6 +34,7 @@ class Dispatcher
         receipts_(*receipts),
         retained_(*retained),
         paused_(*paused),
+        schedule_(*schedule),
         dedup_salt_(env_.ports.random()) {}
 
   struct Options {
@@ -66,8 +67,14 @@ class Dispatcher
                   std::function<void(bool refused)> done);
 
   // Returns true if a client or a queue wants the message that Publish() has just taken.
-  // Connectors, rules and streams only observe it.
+  // Connectors, rules and streams only observe it. Of a scheduled message that is not known yet,
+  // so it counts as wanted.
   bool FindsReceiver(const Outcome& outcome, const mqtt::Message& message);
+  // A caller by HTTP asks whether a device gets its message. To a device, a connector is a
+  // subscriber.
+  bool IsWanted(const Outcome& outcome, const mqtt::Message& message, bool http) {
+    return http ? FindsReceiver(outcome, message) : outcome.matched;
+  }
 
   struct RoomVerdict {
     std::optional<FullQueue> refused;
@@ -123,6 +130,8 @@ class Dispatcher
   routing::Fullness FullnessFor(std::string_view topic, uint64_t cost, const session::Session* own);
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
   Outcome PublishWithIdentity(const mqtt::Message& message, Gate* gate, const Options& options);
+  // Takes it to the partition in which it waits.
+  Outcome PublishEnvelope(const mqtt::MessagePtr& envelope, Gate* gate, Options options);
   Outcome PublishHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   // Its part after the match, where a group's copy may have to wait, or has waited before a crash.
   bool DeliverBesidePause(Publication* publication, const Options& options, bool sliced);
@@ -148,6 +157,7 @@ class Dispatcher
   receipts::Receipts& receipts_;
   retained::Retained& retained_;
   groups::PausedGroups& paused_;
+  schedule::Schedule& schedule_;
   uint64_t dedup_salt_;
 };
 

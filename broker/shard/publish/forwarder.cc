@@ -194,6 +194,8 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
   if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
+  if (schedule::IsEnvelope(*mail.message)) [[unlikely]]
+    return OnEnvelope(asker, &mail);
   Gate gate;
   // What it was given before has to be durable, too.
   const bool only_retained = mail.retained_at != 0 && mail.scope.empty() && mail.groups.empty();
@@ -218,6 +220,13 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
     if (matched && sliced) return;
     if (!matched && receipts_.Covers(*mail.message)) receipts_.EndUnmatched(mail, &window_, &gate);
   }
+  tracker_.Answer(asker, gate, std::move(unserved));
+}
+
+[[gnu::noinline]] void Forwarder::OnEnvelope(const Asker& asker, ForwardedPublish* mail) {
+  Gate gate;
+  PartitionSet unserved = TakeUnserved(asker.at, mail);
+  if (unserved.empty()) schedule_.Add(mail->message, mail->dedup, &gate);
   tracker_.Answer(asker, gate, std::move(unserved));
 }
 

@@ -25,6 +25,7 @@
 #include "broker/shard/publish/planner.h"
 #include "broker/shard/receipts/receipts.h"
 #include "broker/shard/retained/retained.h"
+#include "broker/shard/schedule/schedule.h"
 
 namespace skein::shard::publish {
 
@@ -33,7 +34,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
             DedupWindow* window, JobSearch* search, groups::SharePicker* picker,
             receipts::Receipts* receipts, retained::Retained* retained, DoubtfulAcks* doubtful,
-            groups::PausedGroups* paused)
+            groups::PausedGroups* paused, schedule::Schedule* schedule)
       : Uses(uses),
         fanout_(*fanout),
         tracker_(*tracker),
@@ -45,6 +46,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
         receipts_(*receipts),
         retained_(*retained),
         doubtful_(*doubtful),
+        schedule_(*schedule),
         planner_(*this, fanout, hold, hints, picker, paused) {}
 
   using Part = Planner::Part;
@@ -112,6 +114,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // Takes out of its scope what this shard does not serve, or not before something that comes
   // again.
   PartitionSet TakeUnserved(ShardAddress from, ForwardedPublish* mail);
+  void OnEnvelope(const Asker& asker, ForwardedPublish* mail);
   // Sends on what is for groups that no member here can have; the opener's answer of what it
   // returns stands for this shard's own part. `unserved` goes back to the asker with the answer.
   Asker PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved);
@@ -136,6 +139,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   receipts::Receipts& receipts_;
   retained::Retained& retained_;
   DoubtfulAcks& doubtful_;
+  schedule::Schedule& schedule_;
   Planner planner_;
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at

@@ -51,6 +51,17 @@ Planner::Plan& Planner::MakePlan(const mqtt::Message& message, bool node_only) {
   return plan_;
 }
 
+Planner::Plan& Planner::PlanEnvelope(PartitionId partition, const mqtt::Message& envelope) {
+  plan_.Clear();
+  if (cluster_.clustered()) {
+    PlanPartition(partition, envelope);
+  } else {
+    PartFor(cluster_.OwnerShard(partition)).scope.transient = true;
+  }
+  plan_.queues_qos0 = true;
+  return plan_;
+}
+
 // A node that has just started may know the routes of the workers, but not yet that of their queue.
 void Planner::PlanUnservedQueues(const mqtt::Message& message) {
   for (const DeclaredQueue& queue : env_.options.queues) {

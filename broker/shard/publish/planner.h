@@ -69,6 +69,8 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   };
   // node_only: not to other nodes. Holds until the next call.
   Plan& MakePlan(const mqtt::Message& message, bool node_only);
+  // The same for an envelope, which goes to one partition whatever the routes say.
+  Plan& PlanEnvelope(session::PartitionId partition, const mqtt::Message& envelope);
   // Why the publisher cannot be promised what the plan says; nothing: it can.
   std::optional<DropReason> WhyNoPromise(const Plan& plan, const mqtt::Message& message) const;
   // A shard that serves no partition has no outbox, as on a node that has just started. It holds

@@ -64,6 +64,19 @@ void Promises::Ack(Connection& connection, const Gate& gate, mqtt::PacketType ty
   Hold(connection, gate, std::move(reply));
 }
 
+void Promises::AckRefusal(Connection& connection, mqtt::Ack ack, const char* cause) {
+  if (cause != nullptr && connection.v5() && connection.problem_information) {
+    ack.reason_string = cause;
+    std::string packet;
+    mqtt::EncodeAckWithText(ack, &packet);
+    if (packet.size() <= connection.maximum_packet_size) {
+      Reply(connection, {}, packet);
+      return;
+    }
+  }
+  Ack(connection, {}, ack.type, ack.packet_id, ack.reason);
+}
+
 void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, PacketId id,
                           mqtt::ReasonCode reason, const mqtt::MessagePtr* traced, bool repeats) {
   if (!MustHold(connection, gate)) {

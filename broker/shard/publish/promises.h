@@ -31,6 +31,9 @@ class Promises final
 
   void Ack(Connection& connection, const Gate& gate, mqtt::PacketType type, PacketId id,
            mqtt::ReasonCode reason);
+  // For a message that is not delivered. cause: its Reason String, if the client takes one; or
+  // null.
+  void AckRefusal(Connection& connection, mqtt::Ack ack, const char* cause);
   // PUBACK or PUBREC for a message that was delivered; a refusal if gate.refused is set by the time
   // it may leave: the reason code 0x97, or, where there are none, the end of the connection.
   // traced: the message, if a trace is on; it gets the step `answered` when the answer leaves.

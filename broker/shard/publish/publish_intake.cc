@@ -73,7 +73,7 @@ void PublishIntake::HoldBackTenant(const mqtt::Publish& publish,
 }
 
 PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
-                                             const mqtt::Origin& publisher) {
+                                             const mqtt::Origin& publisher, bool scheduled) {
   Findings found;
   found.malformed = publish.properties.payload_format_indicator == 1 &&
                     !mqtt::IsUtf8Payload(publish.payload) &&
@@ -87,7 +87,8 @@ PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
   found.costly =
       publish.topic_levels > shallow_levels_ && dispatcher_.ExceedsMatchSteps(publish.topic);
   if (found.costly || !quota_.tight) return found;
-  found.room = dispatcher_.JudgeRoom(publish.topic, publish.qos, CostOf(publish));
+  found.room = dispatcher_.JudgeRoom(publish.topic, scheduled ? Qos::kAtMostOnce : publish.qos,
+                                     CostOf(publish));
   return found;
 }
 

@@ -81,7 +81,9 @@ class PublishIntake : private Uses<Env, SessionTable, SubscriptionTable, Quota> 
     return publish.properties.payload_format_indicator == 1 || env_.checks.any() ||
            publish.topic_levels > shallow_levels_ || quota_.tight;
   }
-  Findings Check(const mqtt::Publish& publish, const mqtt::Origin& publisher);
+  // scheduled: it enters no queue now.
+  Findings Check(const mqtt::Publish& publish, const mqtt::Origin& publisher,
+                 bool scheduled = false);
 
   // The result has views into the packet, and lasts until the next call.
   [[gnu::always_inline]] mqtt::Message::Init InitOf(const mqtt::Publish& publish) {

@@ -23,6 +23,7 @@ skein_test(shard_test
     retained/link_corrections_test.cc retained/single_node_corrections_test.cc retained/unfinished_publishes_test.cc
     retained/recent_writes_test.cc retained/retained_pace_test.cc retained/retained_quorum_test.cc retained/retained_resume_test.cc
     receipts/receipts_test.cc
+    schedule/schedule_test.cc
     queues/connector_holds_test.cc queues/queue_expiry_test.cc queues/stored_queue_test.cc
     groups/borrower_test.cc groups/deserted_group_test.cc groups/qos0_jobs_test.cc groups/share_picker_test.cc groups/shared_groups_test.cc
     route_sync/digest_test.cc route_sync/join_test.cc route_sync/route_order_test.cc route_sync/withdrawals_test.cc

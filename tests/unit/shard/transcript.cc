@@ -187,6 +187,7 @@ std::string Transcript::Publish(const Client& client, const Words& words) {
   if (const auto v = Value(words, "alias"))
     properties.TwoByte(PropertyId::kTopicAlias, static_cast<uint16_t>(Number(*v)));
   if (Has(words, "text")) properties.Byte(PropertyId::kPayloadFormatIndicator, 1);
+  if (const auto v = Value(words, "correlation")) properties.Text(PropertyId::kCorrelationData, *v);
   options.properties = properties.bytes();
   return testing_support::EncodePublish(options);
 }
