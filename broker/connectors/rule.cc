@@ -12,6 +12,7 @@
 #include "broker/connectors/local_sessions.h"
 #include "broker/connectors/statement.h"
 #include "broker/connectors/template.h"
+#include "broker/mqtt/due.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/mqtt/wire.h"
 #include "broker/routing/topic.h"
@@ -34,6 +35,15 @@ void AppendUnlessEmpty(mqtt::PropertyId id, std::string_view value, std::string*
   mqtt::wire::AddBinary(block, value);
 }
 
+absl::Status CheckDueColumns(const rules::Row& row, TimeMs now) {
+  if (const char* const cause = row.due ? mqtt::ParseDue(*row.due, now).error.rule : nullptr)
+    return absl::InvalidArgumentError(cause);
+  if (row.due_id &&
+      (row.due_id->empty() || row.due_id->size() > UINT16_MAX || !mqtt::IsUtf8(*row.due_id)))
+    return absl::InvalidArgumentError("the due_id is empty, too long or not UTF-8");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Rule::Rule(const Spec& spec, bool names_missing)
@@ -49,6 +59,10 @@ absl::Status Rule::Check() const {
           absl::StrCat("publish_to: got '", filter,
                        "'; allowed: a topic filter, none for the broker's own topics"));
   }
+  if (query_.HasColumn("due") && !republishes())
+    return absl::InvalidArgumentError("select: only a rule (type: republish) has the column due");
+  if (query_.HasColumn("due_id") && !query_.HasColumn("due"))
+    return absl::InvalidArgumentError("select: the column due_id needs the column due");
   if (query_.status().ok()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("select: ", query_.status().message()));
 }
@@ -110,6 +124,7 @@ absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery, rules::FieldNotes* n
     init.retain = row.retain.value_or(init.retain);
     init.qos = row.qos.value_or(init.qos);
     RETURN_IF_ERROR(CheckRow(row, init.topic));
+    RETURN_IF_ERROR(CheckDueColumns(row, message.received_at()));
     Delivery& numbered = made.emplace_back(delivery);
     numbered.row = static_cast<uint32_t>(made.size());
     const std::string properties = PropertiesFor(row, numbered, trail);
@@ -150,11 +165,18 @@ std::string Rule::PropertiesFor(const rules::Row& row, const Delivery& numbered,
   AppendUnlessEmpty(PropertyId::kCorrelationData, old.correlation_data, &block);
   mqtt::ForEachUserProperty(old, [&](std::string_view name, std::string_view value) {
     const bool replaced = name == kIdProperty || name == kSpreadProperty ||
+                          mqtt::IsDueProperty(name) ||
                           (trail.rules == 0 && IsMarkOfRule(name, value));
     if (!republishes() || !replaced) mqtt::AppendUserProperty(name, value, &block);
   });
   if (!republishes()) return block;
-  mqtt::AppendUserProperty(kIdProperty, IdOf(numbered), &block);
+  const std::string id = IdOf(numbered);
+  mqtt::AppendUserProperty(kIdProperty, id, &block);
+  if (row.due) {
+    mqtt::AppendUserProperty(mqtt::kDueProperty, *row.due, &block);
+    // All results have the Correlation Data of their message, and must not replace each other.
+    mqtt::AppendUserProperty(mqtt::kDueIdProperty, row.due_id.value_or(id), &block);
+  }
   if (trail.spread > 1)
     mqtt::AppendUserProperty(kSpreadProperty, absl::StrCat(trail.spread, "/", trail.cycle_spread),
                              &block);

@@ -37,7 +37,8 @@ constexpr const char* kAllowedFunctions =
     "abs acos asin atan atan2 ceil cos degrees exp floor ln log10 log2 mod pi pow power radians "
     "round sign sin sqrt tan trunc "
     "coalesce ifnull iif nullif typeof avg count group_concat max min sum total";
-constexpr std::string_view kResultColumns[] = {"topic", "payload", "content_type", "retain", "qos"};
+constexpr std::string_view kResultColumns[] = {"topic", "payload", "content_type", "retain",
+                                               "qos",   "due",     "due_id"};
 constexpr std::string_view kConditionPrefix = "SELECT 1 FROM messages WHERE (";
 constexpr const char* kOnlySelect =
     "allowed: a SELECT from messages and json_each, without recursion";
@@ -173,9 +174,10 @@ absl::Status Query::NameColumns(std::string_view sql) {
     const std::string written(absl::NullSafeStringView(sqlite3_column_name(statement_, i)));
     const std::string name = absl::AsciiStrToLower(written);
     if (!absl::c_linear_search(kResultColumns, name) || absl::c_linear_search(columns_, name))
-      return ErrorAt(sql, OffsetOrStart(sql, " " + written) + 1,
-                     "the result has the column '" + written +
-                         "'; allowed, once each: AS topic, payload, content_type, retain, qos");
+      return ErrorAt(
+          sql, OffsetOrStart(sql, " " + written) + 1,
+          "the result has the column '" + written +
+              "'; allowed, once each: AS topic, payload, content_type, retain, qos, due, due_id");
     columns_.push_back(name);
   }
   return absl::OkStatus();
@@ -229,6 +231,8 @@ absl::Status Query::ReadValue(int column, Row* row) {
     row->topic = value;
   } else if (name == "content_type") {
     row->content_type = value;
+  } else if (name == "due" || name == "due_id") {
+    (name == "due" ? row->due : row->due_id) = value;
   } else if (name == "payload") {
     // `SELECT payload` keeps the device's bytes, also if they are no JSON.
     if (type == SQLITE_BLOB || !table_->IsPayloadColumn(value)) row->payload = value;

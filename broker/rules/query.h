@@ -5,6 +5,7 @@
 // Limits: kMaxPayloadBytes, kMaxSteps and kMaxRows.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -43,6 +44,9 @@ struct Row {
   std::optional<std::string> content_type;
   std::optional<bool> retain;
   std::optional<Qos> qos;
+  std::optional<std::string>
+      due;  // see mqtt::ParseDue(); without it, the result is published at once
+  std::optional<std::string> due_id;
   bool operator==(const Row&) const = default;
 };
 
@@ -75,6 +79,7 @@ class Query {
   const absl::Status& status() const { return status_; }
   // OUT_OF_RANGE and RESOURCE_EXHAUSTED name a limit that has ended the statement.
   absl::StatusOr<std::vector<Row>> Run(const Input& input);
+  bool HasColumn(std::string_view name) const { return std::ranges::count(columns_, name) > 0; }
   // The cost of the last Run().
   size_t steps() const { return steps_; }
   // Of the last Run().

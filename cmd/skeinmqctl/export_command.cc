@@ -35,7 +35,8 @@ absl::Status ExportSessions(storage::StoreView& view, const ExportOptions& optio
     });
     view.ForEachEntry(partition, [&](const session::StoredEntry& stored) {
       if (!IsClientEntry(stored.name.kind)) {
-        if (!options.client_id) out << PartitionEntryJson(partition, stored);
+        if (!options.client_id && stored.name.kind != EntryKind::kScheduledTime)
+          out << PartitionEntryJson(partition, stored);
       } else if (const auto entry = DecodeClientEntry(partition, stored)) {
         print_entry(*entry);
       }

@@ -5,6 +5,7 @@
 
 #include "broker/base/base64.h"
 #include "broker/base/json_text.h"
+#include "broker/shard/schedule/envelope.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 #include "skein/entries/v1/entries.pb.h"
 
@@ -134,6 +135,11 @@ std::string PartitionEntryJson(session::PartitionId partition, const session::St
   json["type"] = NameOf(entry.name.kind);
   json["partition"] = partition;
   if (entry.name.kind == EntryKind::kRetainedTopic) json["topic"] = entry.name.key;
+  if (entry.name.kind == EntryKind::kScheduled) {
+    const shard::schedule::Contents contents = shard::schedule::Open(*entry.message);
+    json["due_ms"] = contents.due;
+    json["message"] = MessageJson(*entry.message->With(contents.message));
+  }
   if (entry.name.kind == EntryKind::kStreamMark) {
     const auto mark = session::DecodeStreamMark(entry.value).value_or(session::StreamMark());
     json["sequence"] = mark.sequence;

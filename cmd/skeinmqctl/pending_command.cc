@@ -52,9 +52,10 @@ int ReportPendingGaps(AskedNode& node, const ops::Pending& all) {
     return node.Fail(CountedAs(all.unread, "queue") +
                      " moved to another node meanwhile; repeat the command");
   }
-  if (all.waiting + all.withdrawn == 0 && !all.delayed && !all.other_topic) {
+  if (all.waiting + all.withdrawn == 0 && !all.scheduled && !all.delayed && !all.other_topic) {
     node.Note(
-        "no durable client and no rule with a delay holds such a message: it was "
+        "no such message is scheduled, and no durable client or rule with a delay holds one: it "
+        "was "
         "acknowledged, has expired, was dropped or withdrawn, or was never queued");
   }
   return kExitOk;
@@ -73,6 +74,7 @@ std::string WaitingText(const ops::Pending& all) {
                                   all.offline, " offline)");
   for (const std::string& delayed : DelayedTexts(all))
     absl::StrAppend(&text, "\ndelayed: ", delayed);
+  if (all.scheduled) absl::StrAppend(&text, "\nscheduled: ", CountedAs(*all.scheduled, "message"));
   return text;
 }
 
@@ -96,7 +98,17 @@ int ListPendingClients(AskedNode& node, const ops::PendingQuery& query,
   if (!all) return node.code;
   std::ranges::sort(rows, {}, &Row::client_id);
   all->clients = std::move(rows);
-  if (!node.json) {
+  using Scheduled = ops::ScheduledMessage;
+  if (all->scheduled_messages)
+    std::ranges::stable_sort(*all->scheduled_messages, {}, [](const Scheduled& each) {
+      return each.due_at.value_or(ops::Time()).ms;
+    });
+  if (!node.json && all->scheduled_messages) {
+    PrintTable(*node.tenant.InOwnNames(*all).scheduled_messages,
+               {{"DUE", &Scheduled::due_at}, {"ID", &Scheduled::id}, {"TOPIC", &Scheduled::topic}},
+               node.out);
+  }
+  if (!node.json && (!all->scheduled || all->waiting > 0)) {
     PrintTable(node.tenant.InOwnNames(*all).clients,
                {{"CLIENT", &Row::client_id},
                 {"CONNECTED", &Row::connected},
@@ -120,7 +132,9 @@ int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
   if (!all) return node.code;
   node.Print(ops::Encode(*all), CountedAs(all->withdrawn, "message") + " withdrawn");
   int code = ReportPendingGaps(node, *all);
-  for (const std::string& due : DelayedTexts(*all))
+  ops::Texts too_late = DelayedTexts(*all);
+  if (all->scheduled) too_late.push_back(CountedAs(*all->scheduled, "scheduled message"));
+  for (const std::string& due : too_late)
     code = node.Fail("already due: " + due + "; repeat the command to search the clients' queues");
   // A publish that was not found has not been stopped.
   const bool missed = all->withdrawn == 0 && (!line.id.empty() || all->other_topic);
@@ -141,7 +155,7 @@ std::optional<ops::Pending> CountPending(AskedNode& node, const ops::PendingQuer
 void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<PendingLine>();
   CLI::App* const group = AddGroup(
-      app, "pending", "Where a publish still waits: durable clients, and rules with a delay");
+      app, "pending", "Where a publish still waits: for its due time, or for durable clients");
   const auto add = [&](const char* verb, const char* help, auto* run) {
     CLI::App* const command = commands->Add(group, verb, help, [line, run](AskedNode& node) {
       if (line->id.empty() && line->filter.empty())
@@ -154,12 +168,12 @@ void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
               "Only these topics; without ID, all their messages");
     return commands->SetScope(command, Scope::kTenant);
   };
-  add("list", "Show the clients whose queues hold it, and count the delayed messages",
+  add("list", "Show the scheduled messages, and the clients whose queues hold it",
       ListPendingClients);
   add("count", "Count those clients and messages; 0 does not mean that it has arrived",
       CountPendingClients);
   CLI::App* const withdraw =
-      add("withdraw", "Remove it from the queues of all those clients and rules",
+      add("withdraw", "Remove it from the schedule, and from the queues of clients and rules",
           WithdrawFromAllClients);
   withdraw->add_flag("--force", line->force,
                      "Also if it was sent into a connection that has ended");

@@ -12,6 +12,7 @@ namespace {
 
 struct PublishOptions {
   MessageOptions message;
+  std::optional<std::string> due;
   bool wait = false;
   WaitOptions waiting;
 };
@@ -21,7 +22,12 @@ int Publish(AskedNode& node, const PublishOptions& options) {
   if (!options.message.Fill(node, &body)) return node.code;
   if (options.wait) return PublishAndWait(node, body, options.waiting);
   body.correlation_data_base64 = ops::UnlessEmpty(absl::Base64Escape(options.waiting.id));
+  body.due = options.due;
   return node.Show<ops::PublishMessage>({.body = body}, [&](const ops::Published& answer) {
+    if (answer.due_at) {
+      node.out << "scheduled for " << CellOf(*answer.due_at) << "\n";
+      return;
+    }
     node.out << (answer.no_subscriber ? "published; no client's subscription matches\n"
                                       : "published\n");
   });
@@ -47,6 +53,11 @@ void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
       ->add_flag("--summary", options->waiting.summary,
                  "Only count the receipts, as for a large fleet")
       ->needs("--wait");
+  publish
+      ->add_option("--due", options->due,
+                   "Schedule it: a delay such as 5m, or a time such as 2027-03-01T02:00:00Z")
+      ->type_name("WHEN")
+      ->excludes("--wait");
   AddOption(publish, "--id", "ID", &options->waiting.id,
             "Name it for `skeinmqctl pending`; this is its Correlation Data");
 }

@@ -113,6 +113,10 @@ void PrintSqlTrial(const ops::SqlTrial& trial, std::ostream& out) {
                 {"RETAIN", &Row::retain},
                 {"PAYLOAD", payload}},
                out);
+    for (const Row& row : trial.rows) {
+      if (row.due_at)
+        out << CellOf(row.topic) << " is scheduled for " << CellOf(*row.due_at) << "\n";
+    }
   }
 }
 

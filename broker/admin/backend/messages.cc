@@ -55,6 +55,11 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
   }
   for (const auto& each : order->sent) {
     if (!each->failed_check.empty()) return absl::InvalidArgumentError(each->failed_check);
+    if (each->refused && each->due != kNever) {
+      return absl::ResourceExhaustedError(
+          "it is not scheduled: its topic is beyond a limit, scheduled messages have used up their "
+          "room, or the node that would keep it cannot take it now");
+    }
     if (each->refused) {
       return absl::ResourceExhaustedError(
           "it is refused: its topic is beyond a limit, the disk is nearly full, or a node with "
@@ -81,7 +86,10 @@ absl::StatusOr<ops::Published> AdminMessages::Publish(const mqtt::Message::Init&
   const auto order = std::make_shared<PublishOrder>();
   order->messages = {mqtt::Message::Make(message)};
   RETURN_IF_ERROR(Run(broker, order));
-  return ops::Published{.no_subscriber = !order->sent.front()->matched};
+  const Sent& sent = *order->sent.front();
+  ops::Published published{.no_subscriber = !sent.matched};
+  if (sent.due != kNever) published.due_at = ops::TimeOrNull(sent.due);
+  return published;
 }
 
 absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {

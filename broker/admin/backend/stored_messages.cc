@@ -137,12 +137,18 @@ absl::Status AdminStoredMessages::Withdraw(const std::string& client_id,
 }
 
 absl::StatusOr<inspect::PendingReport> AdminStoredMessages::ScanPending(
-    size_t shard, const inspect::PendingQuery& query) {
+    size_t part, const inspect::PendingQuery& query) {
   ASSIGN_OR_RETURN(const auto broker, node_.serving());
-  if (shard >= broker->shards()) return absl::NotFoundError("there is no such shard");
+  if (part >= size_t{2} * broker->shards()) return absl::NotFoundError("there is no such part");
+  // A message that falls due meanwhile is then found in the queues.
+  const bool scheduled = part < broker->shards();
+  const size_t shard = part % broker->shards();
   const auto report = std::make_shared<inspect::PendingReport>();
-  const auto question = std::make_shared<inspect::Question>(
-      [query, report](shard::Core* core) { return core->pending_scans().Step(query, report); });
+  const auto question =
+      std::make_shared<inspect::Question>([query, report, scheduled](shard::Core* core) {
+        return scheduled ? core->scheduled_scans().Step(query, report)
+                         : core->pending_scans().Step(query, report);
+      });
   if (!broker->Ask(static_cast<ShardId>(shard), question))
     return absl::UnavailableError("too many questions wait already; try again");
   if (!question->Await(query.patience_ms + 2 * kShardsMs))

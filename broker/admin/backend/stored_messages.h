@@ -26,7 +26,7 @@ class AdminStoredMessages final : public StoredMessages {
   absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
                         bool force) override;
   absl::StatusOr<shard::inspect::PendingReport> ScanPending(
-      size_t shard, const shard::inspect::PendingQuery& query) override;
+      size_t part, const shard::inspect::PendingQuery& query) override;
   absl::Status RemoveRetained(const std::vector<std::string>& topics) override;
   absl::StatusOr<StreamsReport> SurveyStreams() override;
   absl::StatusOr<std::shared_ptr<shard::streams::Look>> ReadStream(

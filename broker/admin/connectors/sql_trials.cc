@@ -8,6 +8,7 @@
 #include "broker/admin/traces/traces.h"
 #include "broker/base/base64.h"
 #include "broker/connectors/rule.h"
+#include "broker/mqtt/due.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/rules/checks.h"
 
@@ -56,6 +57,11 @@ Result<ops::SqlTrial> TryRule(const ApiOptions& api, const Call<ops::TryRule>& c
     spec.type = connectors::Type::kRepublish;
     spec.publish_to.push_back(filter.get<std::string>());
   }
+  if (spec.publish_to.empty() && !spec.select.empty() &&
+      rules::Query(rules::Query::Kind::kSelect, spec.select).HasColumn("due")) {
+    spec.type = connectors::Type::kRepublish;  // no other type has that column
+    spec.publish_to = {"#"};
+  }
   ASSIGN_OR_RETURN(mqtt::MessagePtr message, ReadTrialMessage(body));
   message = message->ReceivedAt(api.traces->Now());
   const rules::Formats formats = FormatsOfNode(api);
@@ -95,6 +101,9 @@ ops::SqlTrial TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& me
                           .retain = row.message->retain(),
                           .payload_base64 = Base64(payload)});
     if (mqtt::IsUtf8(payload)) trial.rows.back().payload = std::string(payload);
+    const mqtt::Due due =
+        mqtt::ReadDue(row.message->topic(), row.message->properties(), message->received_at());
+    if (due.at != kNever) trial.rows.back().due_at = ops::TimeOrNull(due.at);
   }
   return trial;
 }

@@ -9,6 +9,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/constants.h"
+#include "broker/mqtt/due.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/mqtt/wire.h"
 #include "broker/routing/topic.h"
@@ -100,6 +101,10 @@ absl::StatusOr<PublishBody> ReadPublish(const ops::Publish& body, bool any_topic
     return WrongField("id", "a text that is not empty, and not with correlation_data_base64");
   ASSIGN_OR_RETURN(publish.properties, WirePropertiesOf(body, publish.payload));
   AppendUnlessEmpty(mqtt::PropertyId::kCorrelationData, body.id.value_or(""), &publish.properties);
+  if (body.due) {
+    if (!IsMqttString(*body.due)) return WrongField("due", kMqttStringAllowed);
+    mqtt::AppendUserProperty(mqtt::kDueProperty, *body.due, &publish.properties);
+  }
   return publish;
 }
 

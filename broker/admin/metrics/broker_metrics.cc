@@ -248,6 +248,13 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
       .Set({{"direction", "in"}}, totals.payload_in)
       .Set({{"direction", "out"}}, totals.payload_out);
   sheet->Counter("skeinmq_wills_sent_total", "Wills that were published.", totals.wills_sent);
+  sheet->Gauge("skeinmq_scheduled_messages", "Messages that wait for their due time.",
+               totals.scheduled_messages);
+  sheet->Gauge("skeinmq_scheduled_bytes", "Bytes of those messages.", totals.scheduled_bytes);
+  sheet->Counter("skeinmq_scheduled_total", "Messages with a due time, by what happened to them.")
+      .Set({{"step", "accepted"}}, totals.scheduled_accepted)
+      .Set({{"step", "replaced"}}, totals.scheduled_replaced)
+      .Set({{"step", "published"}}, totals.scheduled_published);
   sheet->Counter("skeinmq_presence_unreported_total",
                  "Connections for which no presence event could be kept.",
                  totals.presence_unreported);

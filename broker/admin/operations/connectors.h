@@ -184,6 +184,7 @@ struct SqlRow {
   SKEIN_FIELD(bool, retain);
   SKEIN_FIELD(Nullable<std::string>, payload, "Null if it is binary.");
   SKEIN_FIELD(std::string, payload_base64);
+  SKEIN_FIELD(std::optional<Nullable<Time>>, due_at, "If the rule would schedule it.");
 };
 
 struct SqlTrial {

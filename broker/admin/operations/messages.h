@@ -43,13 +43,18 @@ struct Publish : MessageProperties {
   SKEIN_FIELD(std::optional<std::string>, id,
               "Names the publish for /api/v1/pending. It becomes the Correlation Data.",
               {.problem = "id: a text"});
+  SKEIN_FIELD(std::optional<std::string>, due,
+              "Schedules it: a delay such as 5m, or a time such as 2027-03-01T02:00:00Z. It "
+              "replaces a scheduled message with the same topic and id.",
+              {.problem = "due: a text"});
   SKEIN_INHERIT(MessageProperties);
 };
 
 struct Published {
   SKEIN_OBJECT(Published);
   SKEIN_FIELD_OR(bool, accepted, true);
-  SKEIN_FIELD(bool, no_subscriber, "No subscription matches.");
+  SKEIN_FIELD(bool, no_subscriber, "No subscription matches. False for a scheduled message.");
+  SKEIN_FIELD(std::optional<Nullable<Time>>, due_at, "Of a scheduled message.");
 };
 
 struct PublishUnavailable {

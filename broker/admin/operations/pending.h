@@ -37,6 +37,14 @@ struct PendingClient {
   SKEIN_FIELD(Nullable<Time>, received_at);
 };
 
+struct ScheduledMessage {
+  SKEIN_OBJECT(ScheduledMessage);
+  SKEIN_FIELD(std::string, topic, "", {.holds = Holds::kTopic});
+  SKEIN_FIELD(std::optional<std::string>, id, "By which a later message replaces it.");
+  SKEIN_FIELD(Nullable<Time>, due_at);
+  SKEIN_FIELD(Nullable<Time>, received_at);
+};
+
 struct Pending : Page, FromAllNodes {
   SKEIN_OBJECT(Pending, "The figures are of this page. Add up all pages, also empty ones.");
   SKEIN_FIELD(uint64_t, waiting,
@@ -47,6 +55,10 @@ struct Pending : Page, FromAllNodes {
   SKEIN_FIELD(std::optional<Map<uint64_t>>, delayed,
               "Messages that wait in rules with a `delay`, by rule; absent if there are none. "
               "After a withdrawal: those that were due, so that they stay.");
+  SKEIN_FIELD(std::optional<uint64_t>, scheduled,
+              "Messages that wait for their due time; absent if there are none. After a "
+              "withdrawal: those that were being "
+              "published, so that they stay.");
   SKEIN_FIELD(uint64_t, withdrawn, "Messages that this request has removed.");
   SKEIN_FIELD(uint64_t, unread,
               "Queues that were left out, since they are moving to another node.");
@@ -56,17 +68,29 @@ struct Pending : Page, FromAllNodes {
       "tenant's, or is delayed under another topic. Give its topic as `filter` to select it.",
       {.holds = Holds::kTopic});
   SKEIN_FIELD(std::vector<PendingClient>, clients, "In no order.");
+  SKEIN_FIELD(std::optional<std::vector<ScheduledMessage>>, scheduled_messages,
+              "In no order; absent if there are none.");
   SKEIN_INHERIT(Page, FromAllNodes);
 
-  // Adds the figures of another page, or of another node's part.
+  // Adds the figures and the scheduled messages of another page, or of another node's part.
   void AddFigures(const Pending& other) {
     waiting += other.waiting;
     offline += other.offline;
+    AddScheduled(other.scheduled.value_or(0));
     withdrawn += other.withdrawn;
     unread += other.unread;
+    AddScheduledRows(other.scheduled_messages);
     if (other.other_topic) other_topic = other.other_topic;
     for (const auto& [rule, messages] : other.delayed.value_or(Map<uint64_t>()))
       AddDelayed(rule, messages);
+  }
+  void AddScheduled(uint64_t messages) {
+    if (messages > 0) scheduled = scheduled.value_or(0) + messages;
+  }
+  void AddScheduledRows(const std::optional<std::vector<ScheduledMessage>>& rows) {
+    if (!rows) return;
+    auto& all = scheduled_messages ? *scheduled_messages : scheduled_messages.emplace();
+    all.insert(all.end(), rows->begin(), rows->end());
   }
   void AddDelayed(const std::string& rule, uint64_t messages) {
     (delayed ? *delayed : delayed.emplace())[rule] += messages;
@@ -76,7 +100,8 @@ struct Pending : Page, FromAllNodes {
 struct ListPending : Operation {
   SKEIN_OPERATION(
       ListPending, .method = "GET", .path = "/api/v1/pending", .tag = "messages",
-      .summary = "Durable clients and delaying rules whose queues hold a publish",
+      .summary =
+          "Where a publish waits: for its due time, for durable clients, or in delaying rules",
       .description = "For each page, every node reads its queues for about half a second.");
   struct Parameters : PendingQuery {
     SKEIN_REQUEST(Parameters);
@@ -91,7 +116,7 @@ struct ListPending : Operation {
 struct WithdrawPending : Operation {
   SKEIN_OPERATION(WithdrawPending, .method = "DELETE", .path = "/api/v1/pending",
                   .role = Role::kOperate, .tag = "messages",
-                  .summary = "Withdraw a publish from all durable clients and delaying rules",
+                  .summary = "Withdraw a publish wherever it waits",
                   .description = "Repeat it with `cursor` until `next` is null.");
   struct Parameters : PendingQuery {
     SKEIN_REQUEST(Parameters);

@@ -28,6 +28,13 @@ void AddPendingReport(inspect::PendingReport report, ops::Pending* page) {
   for (const auto& [rule, messages] : report.delayed)
     page->AddDelayed(rule, messages);
   if (!report.other_topic.empty()) page->other_topic = std::move(report.other_topic);
+  page->AddScheduled(report.scheduled);
+  std::vector<ops::ScheduledMessage> scheduled;
+  for (inspect::ScheduledRow& row : report.scheduled_rows) {
+    scheduled.push_back({std::move(row.topic), ops::UnlessEmpty(std::move(row.id)),
+                         ops::TimeOrNull(row.due_at), ops::TimeOrNull(row.received_at)});
+  }
+  page->AddScheduledRows(ops::UnlessEmpty(std::move(scheduled)));
   for (inspect::PendingRow& row : report.rows) {
     page->clients.push_back({std::move(row.client_id), row.connected, row.sent,
                              std::move(row.message_id), std::move(row.topic),
@@ -59,7 +66,7 @@ Result<ops::Pending> ScanOwnQueues(const ApiOptions& api, const ops::PendingQuer
     if (absl::IsNotFound(report.status())) return page;
     if (!report.ok()) return report.status();
     const std::optional<inspect::PendingPlace> next = report->next;
-    query.rows -= report->rows.size();
+    query.rows -= report->rows.size() + report->scheduled_rows.size();
     query.from = next.value_or(inspect::PendingPlace());
     AddPendingReport(*std::move(report), &page);
     if (next) break;

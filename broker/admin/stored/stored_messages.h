@@ -65,9 +65,10 @@ class StoredMessages {
   // Returns when the message is gone permanently. FailedPrecondition: it does not wait any more.
   virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
                                 bool force) = 0;
-  // Scans one shard. NotFound: the node has no shard with this number.
+  // Scans one part: the scheduled messages of a shard, or its queues. NotFound: the node has no
+  // part with this number.
   virtual absl::StatusOr<shard::inspect::PendingReport> ScanPending(
-      size_t shard, const shard::inspect::PendingQuery& query) = 0;
+      size_t part, const shard::inspect::PendingQuery& query) = 0;
   // Removes what is retained under these topics, as a client would.
   virtual absl::Status RemoveRetained(const std::vector<std::string>& topics) = 0;
   virtual absl::StatusOr<StreamsReport> SurveyStreams() = 0;

@@ -107,6 +107,7 @@ absl::Status ReadEmqxMessage(const nlohmann::json& object, Publication* message)
 }
 
 Response EmqxResponseToOne(const Publication& message, mqtt::ReasonCode reason) {
+  if (!message.cause.empty()) return Refusal(Route::kEmqxPublish, 400, message.cause);
   if (mqtt::IsError(reason))
     return RefusalOf(Route::kEmqxPublish, reason, "the publish is refused");
   if (reason == mqtt::ReasonCode::kNoMatchingSubscribers)

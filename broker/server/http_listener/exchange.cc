@@ -25,6 +25,15 @@ Response AnswerToPlainPublish(const Publication& message, bool matched) {
   return {matched ? 200 : 202, JsonText(body)};
 }
 
+// Of a PUBACK or PUBREC. That of QoS 0 has the packet id 0, which the decoder refuses.
+std::string ReasonStringOf(mqtt::Frame frame) {
+  const std::string body = std::string("\1").append(frame.body.substr(1));
+  frame.body = body;
+  mqtt::Ack ack;
+  return mqtt::DecodeAck(frame, mqtt::ProtocolVersion::k5, &ack) ? ""
+                                                                 : std::string(ack.reason_string);
+}
+
 // A small body is copied, so that it leaves in one write with its head.
 Response AnswerWith(int status, const mqtt::MessagePtr& message, std::string_view content_type) {
   constexpr size_t kCopiedBytes = 2 << 10;
@@ -111,6 +120,7 @@ std::optional<Response> Exchange::OnPacket(const mqtt::Frame& frame) {
   if (frame.type == PacketType::kPingresp) return OnAcknowledged(std::exchange(qos0_reason_, {}));
   if (frame.type != PacketType::kPuback && frame.type != PacketType::kPubrec) return std::nullopt;
   const auto reason = static_cast<mqtt::ReasonCode>(frame.body.size() > 2 ? frame.body[2] : 0);
+  if (mqtt::IsError(reason)) cause_ = ReasonStringOf(frame);
   if (call_.messages[reasons_.size()].qos == Qos::kAtMostOnce) {
     qos0_reason_ = reason;
     return std::nullopt;
@@ -165,12 +175,14 @@ std::optional<Response> Exchange::OnReadEnded() {
 std::optional<Response> Exchange::OnAcknowledged(mqtt::ReasonCode reason) {
   awaited_ = Awaited::kNothing;
   reasons_.push_back(reason);
+  call_.messages[reasons_.size() - 1].cause = std::exchange(cause_, {});
   if (reasons_.size() < call_.messages.size()) {
     PublishNext();
     return std::nullopt;
   }
   if (route_ != Route::kTopics) return EmqxResponse(route_, call_.messages, reasons_);
   if (early_) return std::move(early_);
+  if (!request().cause.empty()) return Refusal(route_, 400, request().cause);
   if (mqtt::IsError(reason))
     return RefusalOf(route_, reason, "the publish to '" + request().topic + "' is refused");
   const bool matched = reason != mqtt::ReasonCode::kNoMatchingSubscribers;

@@ -71,6 +71,7 @@ class Exchange {
   std::optional<Response> early_;  // the answer has overtaken the PUBACK, or the SUBACK of a read
   mqtt::MessagePtr retained_;
   mqtt::ReasonCode qos0_reason_ = mqtt::ReasonCode::kSuccess;
+  std::string cause_;  // see Publication
   Awaited awaited_ = Awaited::kNothing;
   bool device_has_it_ = false;
 };

@@ -9,6 +9,7 @@
 #include "broker/base/random.h"
 #include "broker/base/status.h"
 #include "broker/base/typed_text.h"
+#include "broker/mqtt/due.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/mqtt/wire.h"
 #include "broker/net/http_head.h"
@@ -30,7 +31,7 @@ bool IsTopicName(std::string_view text) {
 }
 
 struct CallParameters {
-  std::optional<std::string> qos, retain, expiry, id, reply, match, device, timeout;
+  std::optional<std::string> qos, retain, expiry, id, due, reply, match, device, timeout;
 };
 
 // A plus sign stays one, so that a wildcard is refused and does not become a blank.
@@ -41,6 +42,7 @@ absl::StatusOr<CallParameters> ReadCallParameters(std::string_view query) {
                                            {"retain", &given.retain},
                                            {"expiry", &given.expiry},
                                            {"id", &given.id},
+                                           {"due", &given.due},
                                            {"reply", &given.reply},
                                            {"match", &given.match},
                                            {"device", &given.device},
@@ -52,7 +54,7 @@ absl::StatusOr<CallParameters> ReadCallParameters(std::string_view query) {
     const auto found = std::ranges::find(known, name, &Known::first);
     if (found == known.end())
       return WrongPart(name,
-                       "no such parameter; allowed: qos, retain, expiry, id, reply, match, "
+                       "no such parameter; allowed: qos, retain, expiry, id, due, reply, match, "
                        "device, timeout");
     if (found->second->has_value()) return WrongPart(name, "it is given twice");
     if (value.empty()) return WrongPart(name, "it needs a value");
@@ -75,6 +77,12 @@ absl::Status ReadMessageParameters(const CallParameters& given, Publication* mes
   }
   if (given.id && (given.reply || given.device))
     return WrongPart("id", "not with reply or device: a request that waits gets a random id");
+  if (given.due && !FitsMqttString(*given.due)) return WrongPart("due", "a delay or a time");
+  if (given.due)
+    mqtt::AppendUserProperty(mqtt::kDueProperty, *given.due, &message->user_properties);
+  if ((given.due || message->topic.starts_with(mqtt::kDelayedPrefix)) &&
+      (given.reply || given.device))
+    return WrongPart("due", "not with reply or device: no request waits for a scheduled message");
   message->id = given.id.value_or("");
   message->response_topic = given.reply.value_or("");
   return absl::OkStatus();

@@ -40,6 +40,7 @@ struct Publication {
   std::string content_type;
   std::string response_topic;
   std::string user_properties;  // as on the wire
+  std::string cause;            // what the broker has said is wrong with it
 };
 
 struct PublishCall {

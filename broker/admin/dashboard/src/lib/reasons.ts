@@ -37,6 +37,7 @@ const LOSS_REASONS = new Map(Object.entries({
   total_queue_bytes: "Refused: the node's queues reached their quota",
   queue_refuses: "Refused: a queue was full",
   peer_down: "Refused: another node was offline",
+  schedule_full: "Refused: there was no room for a scheduled message",
   outbox_full: "Refused: the outbox for an offline node was full",
   client_memory: "Refused: the memory for clients was used up",
 }));
