@@ -7,7 +7,7 @@ target_compile_options(skein_sim_books PRIVATE ${SKEIN_HOT_FLAGS} $<$<CONFIG:Rel
 skein_library(sim_world
   COLD_SOURCES backlog.cc client.cc machines.cc mutations.cc outage.cc presence_judge.cc requests.cc work_queue.cc world.cc
     commands.cc fault.cc machine_links.cc relay_races.cc tenancy.cc visitors.cc catalog_cluster.cc catalog_run.cc world_options.cc
-    history.cc machine_log.cc picture_watch.cc power_cut.cc redefinitions.cc rule_run.cc statuses.cc
+    history.cc machine_log.cc picture_watch.cc power_cut.cc redefinitions.cc rule_run.cc schedule_run.cc statuses.cc
   PUBLIC_DEPS skein::cluster_coordinator skein::connectors_core skein_shard_harness skein_sim_books skein_test_support)
 target_compile_options(skein_sim_world PRIVATE ${SKEIN_HOT_FLAGS} $<$<CONFIG:Release>:-O1>)
 

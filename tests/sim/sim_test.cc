@@ -88,6 +88,20 @@ TEST(SimTest, DefinitionsComeAndGoWhileMessagesAndWillsFlow) {
   EXPECT_GT(results, 50);
 }
 
+TEST(SimTest, ScheduledMessagesComeUnlessTheyAreReplacedOrWithdrawn) {
+  ScheduleRun::Counts all;
+  for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 8); ++seed) {
+    World world({.seed = seed, .schedule = true});
+    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--features schedule --seed " << seed;
+    all.arrived += world.schedule().counts().arrived;
+    all.replaced += world.schedule().counts().replaced;
+    all.withdrawn += world.schedule().counts().withdrawn;
+  }
+  EXPECT_GT(all.arrived, 50);
+  EXPECT_GT(all.replaced, 5);
+  EXPECT_GT(all.withdrawn, 0);
+}
+
 TEST(SimTest, NoQos2JobRepeatsWhileMembersLeave) {
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 16); ++seed) {
     EXPECT_EQ(World({.seed = seed, .leavers = true}).Run(), std::vector<std::string>{})

@@ -61,6 +61,8 @@ World::World(const WorldOptions& options)
     redefinitions_ =
         std::make_unique<Redefinitions>(&machines_, &books_, options_.seed, options_.trace, pass);
   if (options_.rule) rule_ = std::make_unique<RuleRun>(&machines_, &books_, options_.seed);
+  if (options_.schedule && !options_.streams)  // its judge assumes true clocks
+    schedule_ = std::make_unique<ScheduleRun>(&machines_, &books_, options_.seed);
   if (options_.streams) history_ = std::make_unique<History>(&machines_, &books_, options_.seed);
   if (HasStatuses(options_))
     statuses_ = std::make_unique<Statuses>(&machines_, &books_, options_.seed, options_.trace);
@@ -172,6 +174,7 @@ void World::Step() {
   if (statuses_ != nullptr) statuses_->Step();
   if (redefinitions_ != nullptr) redefinitions_->Step();
   if (rule_ != nullptr) rule_->Step();
+  if (schedule_ != nullptr) schedule_->Step();
   Traffic();
   if (OneIn(2)) machines_.TickMembership();
   for (NodeNumber node = 0; node < nodes(); ++node) {
@@ -371,6 +374,7 @@ void World::OnDeath(NodeNumber node) {
   CountFault(NodeName(node) + " ends, or sends its clients away");
   books_.NoteFailure();
   if (commands_ != nullptr) commands_->OnDeath();
+  if (schedule_ != nullptr) schedule_->OnDeath();
   for (ShardId shard = node * kShards; shard < (node + 1) * kShards; ++shard) {
     if (node_->stats(shard).outbox_messages.value() > 0) books_.NoteHintsOrphaned(node);
   }
@@ -394,6 +398,7 @@ void World::Rest(int ticks) {
     if (statuses_ != nullptr) statuses_->Rest();
     if (redefinitions_ != nullptr) redefinitions_->Rest();
     if (rule_ != nullptr) rule_->Rest();
+    if (schedule_ != nullptr) schedule_->Rest();
     if (options_.mutation == Mutation::kTwoOwners) {
       node_->Step();  // two owners pass messages to and fro without end
     } else {
@@ -470,6 +475,7 @@ void World::Judge() {
   if (history_ != nullptr) history_->Judge();
   if (statuses_ != nullptr) statuses_->Judge();
   if (rule_ != nullptr) rule_->Judge();
+  if (schedule_ != nullptr) schedule_->Judge();
   if (options_.presence) JudgePresenceOfClients();
 }
 

@@ -25,6 +25,7 @@
 #include "tests/sim/redefinitions.h"
 #include "tests/sim/requests.h"
 #include "tests/sim/rule_run.h"
+#include "tests/sim/schedule_run.h"
 #include "tests/sim/statuses.h"
 #include "tests/sim/tenancy.h"
 #include "tests/sim/work_queue.h"
@@ -44,6 +45,7 @@ class World {
   const History& history() const { return *history_; }
   const Redefinitions& redefinitions() const { return *redefinitions_; }
   const RuleRun& rule() const { return *rule_; }
+  const ScheduleRun& schedule() const { return *schedule_; }
   int faults() const { return faults_; }
   shard::NodeNumber nodes() const { return node_->nodes(); }
   const shard::StreamedLinks& streamed() const { return node_->streamed(); }
@@ -94,6 +96,7 @@ class World {
   std::unique_ptr<Statuses> statuses_;            // the same
   std::unique_ptr<Redefinitions> redefinitions_;  // the same
   std::unique_ptr<RuleRun> rule_;                 // the same
+  std::unique_ptr<ScheduleRun> schedule_;         // the same
   std::vector<bool> stopping_;            // by node: it is started again as soon as it has ended
   std::map<ShardId, uint64_t> refusals_;  // as last counted
   Event last_fault_ = 0;

@@ -72,6 +72,7 @@ struct WorldOptions {
   bool payloads = false;  // copies have to fetch large payloads before they store a frame
   bool changes = false;   // Redefinitions runs, and tenants come and go
   bool rule = false;      // RuleRun runs
+  bool schedule = false;  // ScheduleRun runs, unless `streams` is set
   Mutation mutation = Mutation::kNone;
   bool trace = false;  // tell what happens on stdout
 };
@@ -83,7 +84,7 @@ struct Feature {
   uint64_t percent = 0;    // of the seeds have it
   bool uses_quota = true;  // so it leaves no room for Backlog
 };
-inline constexpr std::array<Feature, 9> kFeatures = {{
+inline constexpr std::array<Feature, 10> kFeatures = {{
     {"presence", &WorldOptions::presence, 30, false},
     {"leavers", &WorldOptions::leavers, 25, false},
     {"route-stream", &WorldOptions::route_stream, 50, false},
@@ -93,6 +94,7 @@ inline constexpr std::array<Feature, 9> kFeatures = {{
     {"streams", &WorldOptions::streams, 30},
     {"changes", &WorldOptions::changes, 70},
     {"rule", &WorldOptions::rule, 30},
+    {"schedule", &WorldOptions::schedule, 40},
 }};
 
 // Switches each feature on or off, by the seed.
