@@ -89,7 +89,7 @@ class BusyTenant(Hog):
                        self.exceed_topic_rate, self.send_commands, self.burden_sql, self.read_everything, self.remove_retained,
                        self.be_denied, self.stick_to_members, self.flood_all_partitions, self.burden_decoder,
                        self.send_half_a_request, self.wait_for_replies, self.flood_stream, self.read_the_past,
-                       self.take_all_readers, self.reply_to_many, self.post_costly_json]
+                       self.take_all_readers, self.reply_to_many, self.post_costly_json, self.schedule_much]
 
     def relent(self):
         self.held.close()
@@ -269,6 +269,9 @@ class BusyTenant(Hog):
     def remove_retained(self, topic):
         for payload in (b"x", b""):
             burst(self.join_until_relenting(), [(f"{topic}/{number}", payload) for number in range(self.amounts.entries)], retain=True)
+
+    def schedule_much(self, topic):
+        burst(self.join_until_relenting(), [(f"$delayed/1h/{topic}/{number}", b"x" * 10_000) for number in range(self.amounts.entries)])
 
     def be_denied(self, topic):
         for number in range(self.amounts.entries // 10):

@@ -74,6 +74,6 @@ def test_a_permit_hides_no_prefix_of_another_broker(tmp_path, request):
     edge = cluster.nodes["a"]
     for name in DEVICES:
         with contextlib.closing(Client(edge.address, 5).handshake(name, clean=False, props=LASTING)) as device:
-            for topic in ("fleet/a", "fleet/a", "$delayed/5/a"):
+            for topic in ("fleet/a", "fleet/a", "$file/5/a"):
                 device.publish(topic, qos=1)
             assert "foreign_prefix" in [each["kind"] for each in ask(edge, f"/api/v1/clients/{name}")[1]["problems"]]

@@ -121,9 +121,12 @@ def test_the_recipes_for_state_and_presence(reader: Reader) -> None:
 
 def test_the_recipes_for_commands(reader: Reader) -> None:
     reader.follow(page("commands.md", "Ask a device"))
-    schedule = page("commands.md", "Schedule a command")
-    reader.apply(*printed("yaml", schedule))
-    reader.follow(schedule)
+    reader.apply(*printed("yaml", page("scheduling.md")))
+    reader.follow(page("scheduling.md"))
+    reader.run(f"sensor pub {READING % 20}")
+    reader.until("skeinmqctl pending list silence", "alarms/sensor-1/silent")
+    reader.follow(page("commands.md", "Desired and reported state"))
+    reader.follow(page("commands.md", "Roll out firmware in stages"))
     fleet = page("commands.md", "Configure a fleet")
     reader.follow(fleet.partition("```yaml")[0])
     reader.until("skeinmqctl pending count config-42", "waiting for 0 clients")

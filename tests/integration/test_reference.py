@@ -25,7 +25,7 @@ QUESTIONS = [
     ("Who is online?", "online", "presence.md#who-is-online"),
     ("How do I ask a device and get its answer?", "ask a device", "commands.md#ask-a-device"),
     ("How do I configure a fleet?", "configure a fleet", "commands.md#configure-a-fleet"),
-    ("How do I schedule a command?", "schedule", "commands.md#schedule-a-command"),
+    ("How do I schedule a command?", "schedule", "scheduling.md#send-a-command-at-0200"),
     ("How do I replay yesterday?", "replay yesterday", "streams.md#replay-yesterday"),
     ("How do I share jobs among several workers?", "workers", "work-queues.md#workers"),
     ("How do I store readings in PostgreSQL?", "PostgreSQL", "postgres.md"),

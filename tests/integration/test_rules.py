@@ -22,7 +22,7 @@ from targets import WebServer
 pytestmark = pytest.mark.asan
 
 ALARMS = example("rules.md")
-RECIPES = [block for page in ("rules.md", "commands.md", "payload-formats.md", "migration.md")
+RECIPES = [block for page in ("rules.md", "payload-formats.md")
            for block in blocks_of(page, "yaml") if "\n# in: " in block]
 SPLIT = "SELECT 'out/' || key AS topic, value AS payload FROM messages, json_each(payload)"
 
@@ -34,7 +34,7 @@ def id_of(message):
 
 @pytest.mark.parametrize("block", RECIPES, ids=lambda block: re.search(r"name: (.*)", block)[1])
 def test_each_recipe_gives_the_bytes_of_its_page(tmp_path, block):
-    assert len(RECIPES) == 9
+    assert len(RECIPES) == 7
     (each,) = yaml.safe_load(block)["connectors"]
     messages, results = (re.findall(rf"# {way}: +(\S+) (.*)", block) for way in ("in", "out"))
     with Site(tmp_path, each) as site:
