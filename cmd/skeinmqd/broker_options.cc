@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/access/users/validators.h"
 #include "broker/base/cache_bytes.h"
 #include "broker/server/config/checks.h"
 #include "broker/server/config/disk_quotas.h"
@@ -74,14 +75,29 @@ void GrowRetainedLimits(const std::string& data_dir, Limits* limits) {
   if (limits->derives_retained_bytes) grow(DiskSizeAt(data_dir) / 8, &limits->max_retained_bytes);
 }
 
+Limits LimitsInUse(const config::Config& config) {
+  Limits limits = config.limits;
+  FitToMemory(!config.data_dir.empty(), &limits);
+  GrowRetainedLimits(config.data_dir, &limits);
+  config::DeriveQuotas(DiskOf(config), &limits);
+  return limits;
+}
+
 }  // namespace
+
+config::Config WithDerivedValues(config::Config config, const shard::BrokerOptions& running) {
+  const users::UserLimits of_users =
+      users::FitToMemory({config.max_users, config.max_user_bytes}, process::MemoryLimit());
+  config.limits = LimitsInUse(config);
+  config.max_users = of_users.max_users;
+  config.max_user_bytes = of_users.max_bytes;
+  config.shards = running.shards;
+  return config;
+}
 
 shard::Definitions MakeDefinitions(const config::Config& config) {
   shard::Definitions made;
-  made.limits = config.limits;
-  FitToMemory(!config.data_dir.empty(), &made.limits);
-  GrowRetainedLimits(config.data_dir, &made.limits);
-  config::DeriveQuotas(DiskOf(config), &made.limits);
+  made.limits = LimitsInUse(config);
   made.queues = config.queues;
   made.auto_subscribe = config.auto_subscribe;
   made.queue_rules = connectors::WithConnectorRules(config.queue_rules, config.connectors);

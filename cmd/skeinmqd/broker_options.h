@@ -7,6 +7,8 @@
 
 namespace skein {
 
+// Fills in the keys whose values follow from the machine's cores, memory and disk.
+config::Config WithDerivedValues(config::Config config, const shard::BrokerOptions& running);
 shard::Definitions MakeDefinitions(const config::Config& config);
 shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::Security* security);
 

@@ -385,7 +385,8 @@ void Node::Reload(std::string_view why, bool by_operator) {
 }
 
 void Node::ShowConfig(bool whole) {
-  admin_.board().Post(reloader_.running(), reloader_.origins(), broker_options_.copies);
+  admin_.board().Post(reloader_.running(), WithDerivedValues(reloader_.running(), broker_options_),
+                      reloader_.origins(), broker_options_.copies);
   admin_.metrics().SetDigests(admin_.board().Digests());
   admin_.node().NoteReload(whole);
   ShowExpiries();

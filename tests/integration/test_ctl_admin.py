@@ -1,6 +1,8 @@
 """skeinmqctl against a running node: lists, changes, top, completion in real shells, backup and restore."""
 
 import json
+import re
+import shutil
 import subprocess
 
 import pytest
@@ -75,6 +77,24 @@ def test_messages(node, name):
     assert "nothing is retained" in ctl("retained", "get", f"{name}/c", *node.server, code=3)
     assert ctl("retained", "delete", f"{name}/#", *node.server) == "2 removed\n"
     ctl("publish", f"{name}/+", "--message", "x", *node.server, code=3)
+
+
+def test_config_shows_the_values_that_follow_from_the_machine(tmp_path):
+    with Broker.start(shards=0, data_dir=tmp_path / "data") as running:
+        wait_until(lambda: ask(running, "/readyz")[0] == 200, DEADLINE, "it is ready")
+        shown = {row["key"]: row["value"] for row in json.loads(ctl("config", "--json", "--server", running.admin_url()))["values"]}
+        logged = dict(re.findall(r" (process|clients|shards)=(\d+)", "".join(re.findall(r"(?:memory|cpu)\.limits.*", running.log()))))
+
+    def amount(key):
+        number, unit = re.fullmatch(r"(\d+)(?:([KMGT])iB)?", shown[key]).groups()
+        return int(number) * 1024 ** " KMGT".index(unit or " ")
+
+    disk = shutil.disk_usage(tmp_path).total
+    assert shown["shards"] == logged["shards"]
+    assert amount("limits.max_client_memory") == int(logged["clients"])
+    assert amount("limits.max_users") == max(2_000_000, int(logged["process"]) // 1024)
+    assert amount("limits.max_retained_bytes") == max(disk // 8 >> 30, 1) << 30
+    assert amount("limits.max_total_queued_bytes") == pytest.approx(min(disk * 3 / 8, 2**40), rel=0.01)
 
 
 def test_bans_and_settings(node, name):

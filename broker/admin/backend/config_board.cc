@@ -33,9 +33,10 @@ std::vector<ops::ConfigValue> ValuesOf(const config::Config& config,
   return values;
 }
 
-void ConfigBoard::Post(config::Config config, const config::Origins& origins, uint32_t copies) {
-  if (config.coordinator() != nullptr) config.cluster_copies = copies;
-  values_.Set(ValuesOf(config, origins));
+void ConfigBoard::Post(config::Config config, config::Config in_use, const config::Origins& origins,
+                       uint32_t copies) {
+  if (config.coordinator() != nullptr) config.cluster_copies = in_use.cluster_copies = copies;
+  values_.Set(ValuesOf(in_use, origins));
   digests_.Set(config::DigestsOf(config));
 }
 

@@ -27,8 +27,10 @@ class ConfigBoard {
  public:
   static constexpr int kReloadMs = 15'000;  // a million users take seconds
 
+  // Operators see `in_use`. Nodes compare `config`, because derived values differ by machine.
   // copies: the number that the node runs with, also if cluster.copies is not set.
-  void Post(config::Config config, const config::Origins& origins, uint32_t copies);
+  void Post(config::Config config, config::Config in_use, const config::Origins& origins,
+            uint32_t copies);
   bool TakeAsked();
   void Answer(const absl::Status& status);
 
