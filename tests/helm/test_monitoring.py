@@ -416,10 +416,6 @@ def test_the_chart_has_the_same_rules():
         assert found[rule["alert"]] == rule
 
 
-def test_the_readme_is_up_to_date():
-    assert subprocess.run([ROOT / "helm" / "readme.py", "--check"], check=False).returncode == 0
-
-
 def test_dashboards_are_up_to_date():
     assert subprocess.run([ROOT / "helm" / "dashboards.py", "--check"], check=False).returncode == 0
 

@@ -4,6 +4,7 @@ import re
 import runpy
 import tomllib
 
+import chart_values
 import yaml
 from page_parts import ROOT, cell, code, page, read, table
 
@@ -48,7 +49,7 @@ def reason_codes() -> str:
             endings.append((f"0x{numbers[name]:02X}" if numbers[name] else "", text))
     return page("Reason codes", f"{REASON_CODES}, broker/mqtt/constants.cc and {END_CAUSES}",
                 "MQTT 3.x has fewer answers. A refused CONNECT gets the third column, and a refused subscription gets 0x80. A publish\n"
-                "that the access rules deny is acknowledged; other refusals close the connection.",
+                "that the access rules deny, or that fails a check, is acknowledged; other refusals close the connection.",
                 table(["Code", "Name", "In a CONNACK of 3.x", "Usual cause"], rows),
                 "## Why connections end", table(["Code", "Text in `skeinmqctl events` and the log"], sorted(set(endings))))
 
@@ -72,4 +73,4 @@ def alerts() -> str:
 
 def values() -> str:
     return page("Chart values", "helm/skeinmq/values.yaml", "[Kubernetes](docs/kubernetes.md) says how to use the chart.",
-                runpy.run_path(str(ROOT / "helm/readme.py"))["table"]())
+                chart_values.table())

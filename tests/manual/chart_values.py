@@ -1,20 +1,12 @@
-#!/usr/bin/env python3
-"""Writes the table of values in skeinmq/README.md from the comments in values.yaml.
-
-    helm/readme.py [--check]
-
-A comment that begins with "# --" describes the value below it. --check only says whether the file is as it should be.
-"""
+"""The table of the chart's values. In values.yaml, a comment that begins with "# --" describes the value below it."""
 
 import json
-import pathlib
 import re
-import sys
 
 import yaml
+from page_parts import ROOT
 
-CHART = pathlib.Path(__file__).resolve().parent / "skeinmq"
-BEGIN, END = "<!-- values: made by helm/readme.py -->", "<!-- end of values -->"
+CHART = ROOT / "helm/skeinmq"
 KEY = re.compile(r"^( *)([A-Za-z]\w*):(?: |$)")
 
 
@@ -51,20 +43,3 @@ def table():
     for name, default, meaning in rows(yaml.safe_load(text), comments(text)):
         lines.append(f"| `{name}` | {f'`{default}`' if default else ''} | {meaning} |")
     return "\n".join(lines)
-
-
-def main(arguments):
-    readme = CHART / "README.md"
-    before = readme.read_text()
-    head, rest = before.split(BEGIN)
-    after = f"{head}{BEGIN}\n{table()}\n{END}{rest.split(END)[1]}"
-    if arguments == ["--check"]:
-        if after != before:
-            print("helm/skeinmq/README.md is not what helm/readme.py makes of values.yaml", file=sys.stderr)
-        return int(after != before)
-    readme.write_text(after)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
