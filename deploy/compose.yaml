@@ -1,7 +1,7 @@
 # Three nodes and one etcd on this machine, to try a cluster that grows and shrinks:
 #
 #   docker compose -f deploy/compose.yaml up --wait
-#   mosquitto_pub -p 1883 -t dw/demo -m hello -q 1 --retain && mosquitto_sub -p 1885 -t dw/demo -C 1
+#   mosquitto_pub -p 1883 -t demo/greeting -m hello -q 1 --retain && mosquitto_sub -p 1885 -t demo/greeting -C 1
 #   docker compose -f deploy/compose.yaml exec mq-0 skeinmqctl cluster status
 #
 # The ports are for this machine only, where every client may connect. Nodes and etcd trust every container on the network `inside`; with

@@ -166,6 +166,7 @@ show_dashboard() { # ADDRESS
   ! $dashboard || [[ -z $1 ]] || printf 'See it in a browser: http://%s/dashboard/\n\n' "$1"
 }
 pids=() # the nodes, and then etcd
+pid_files=() # PORT.pid, so that a node is easy to kill
 generator=
 # shellcheck disable=SC2317
 stop_nodes() {
@@ -173,6 +174,7 @@ stop_nodes() {
   trap '' INT TERM # a second Ctrl-C must not leave etcd behind
   # etcd last: nodes that stop hand over to those that are left.
   local pid
+  rm -f ${pid_files[@]+"${pid_files[@]}"}
   kill ${generator:+"$generator"} ${pids[@]+"${pids[@]:0:nodes}"} 2>/dev/null || true
   for pid in ${pids[@]+"${pids[@]:0:nodes}"}; do wait "$pid" 2>/dev/null || true; done
   kill ${pids[@]+"${pids[@]:nodes}"} 2>/dev/null || true
@@ -213,6 +215,8 @@ start_cluster() { # LISTENER-QUERY [SKEINMQD-FLAG...]
       --listen "tcp://127.0.0.1:$((first_port + node))$query" \
       --cluster-listen "127.0.0.1:$((ports + node))" "${how[@]}" "$@" 2> >(sed -u "s/^/node-$node  /" >&2) &
     pids+=($!)
+    pid_files+=("$build/$((first_port + node)).pid")
+    echo $! >"${pid_files[node]}"
   done
   if $etcd; then
     local client=http://127.0.0.1:$((ports + nodes)) peer=http://127.0.0.1:$((ports + nodes + 1))
@@ -237,8 +241,8 @@ run_cluster() {
 
 Try it in a second terminal, on different nodes:
 
-    mosquitto_pub -p $first_port -t dw/demo -m hello -q 1 --retain
-    mosquitto_sub -p $((first_port + nodes - 1)) -t dw/demo -C 1
+    mosquitto_pub -p $first_port -t demo/greeting -m hello -q 1 --retain
+    mosquitto_sub -p $((first_port + nodes - 1)) -t demo/greeting -C 1
 
 See the cluster:
 
@@ -282,8 +286,8 @@ cat <<TEXT
 
 Try it in a second terminal:
 
-    mosquitto_pub$where -t dw/demo -m hello -q 1 --retain
-    mosquitto_sub$where -t dw/demo -C 1
+    mosquitto_pub$where -t demo/greeting -m hello -q 1 --retain
+    mosquitto_sub$where -t demo/greeting -C 1
 
 TEXT
 show_dashboard "${SKEINMQ_ADMIN_LISTEN-127.0.0.1:9883}"

@@ -41,8 +41,8 @@ jobs:
         timeout-minutes: 5
         run: |
           deploy/quickstart.sh &
-          until mosquitto_pub -t dw/demo -m hello -q 1 --retain; do kill -0 $!; sleep 1; done
-          test "$(mosquitto_sub -t dw/demo -C 1)" = hello
+          until mosquitto_pub -t demo/greeting -m hello -q 1 --retain; do kill -0 $!; sleep 1; done
+          test "$(mosquitto_sub -t demo/greeting -C 1)" = hello
           curl -fsS http://127.0.0.1:9883/dashboard/ | grep -i '<script'
           kill $!
           wait $!

@@ -124,8 +124,8 @@ def test_kind_gets_the_image_and_a_second_run_upgrades_with_the_same_values(desk
     assert said.split("\n\n")[-1].splitlines() == [
         "    kubectl --context kind-dev -n iot port-forward service/mq-skeinmq-mqtt 11883:1883 &",
         "    PASSWORD=$(kubectl --context kind-dev -n iot get secret mq-skeinmq-auth -o jsonpath='{.data.password}' | base64 -d)",
-        '    until mosquitto_pub -p 11883 -u ann -P "$PASSWORD" -t dw/demo -m hello -q 1 --retain; do sleep 1; done',
-        '    mosquitto_sub -p 11883 -u ann -P "$PASSWORD" -t dw/demo -C 1']
+        '    until mosquitto_pub -p 11883 -u ann -P "$PASSWORD" -t demo/greeting -m hello -q 1 --retain; do sleep 1; done',
+        '    mosquitto_sub -p 11883 -u ann -P "$PASSWORD" -t demo/greeting -C 1']
     desk.run("--", QUICK_WAIT, CONTENT="changed")
     first, second = desk.images.read_text().split()
     assert first != second == desk.broker()["template"]["spec"]["containers"][0]["image"]
