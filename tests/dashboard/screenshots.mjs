@@ -6,7 +6,7 @@ import { startBrowser, Visit } from "./browser.mjs";
 const CLUSTER = ".panel:has-text('rings: share of')";
 // A picture waits for `text`, and lets the charts fill for `seconds`. It reaches from the element `first` to the element `last`.
 const PICTURES = {
-  "dashboard": { text: "node-2", first: "body", last: "[aria-label=Nodes]", width: 1440, themes: true, seconds: 190 },
+  "dashboard": { text: "node-2", first: "body", last: "[aria-label=Nodes]", width: 1440, themes: true, seconds: 200 },
   "demo-device": { hash: "#/clients/sensor-7", text: "became dead letters", first: "h1", last: "main .panel" },
   "tutorial-connectors": { hash: "#/connectors", text: "readings", first: "h1", last: "main table" },
   "tutorial-device": {

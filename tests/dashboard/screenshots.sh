@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the pictures of the dashboard in docs/images, from the tutorial and from the demo on three nodes.
+# Takes the pictures of the dashboard in docs/images, from the tutorial, the demo and a healthy fleet on three nodes.
 #
 #   tests/dashboard/screenshots.sh BUILD-FOLDER
 #

@@ -1,4 +1,7 @@
-"""The configuration, commands and programs of docs/clients.md, as printed. A network of its own has the ports that the page names."""
+"""The configuration, commands and programs of docs/clients.md and docs/publishing.md, as printed.
+
+A network of its own has the ports that the pages name.
+"""
 
 import contextlib
 import json
@@ -26,6 +29,8 @@ PAGE = (DOCS / "clients.md").read_text()
 (SAVE_PASSWORDS, _), (SEND_COMMAND, COMMAND_SHOWN), (SERVE_PAGE, _) = blocks(PAGE)
 TUTORIAL = (DOCS / "getting-started.md").read_text()
 CREATE_USERS = next(commands for commands, _ in blocks(TUTORIAL) if "users add backend" in commands) + SAVE_PASSWORDS
+PUBLISHING = (DOCS / "publishing.md").read_text()
+[(SEND_FIVE, _)] = blocks(PUBLISHING)
 READING = r'fleet/sensor-1/telemetry \{"temperature": ?21\.5\}'
 DEVICES = ["python3 device.py", "node device.mjs"]
 PUBLISH_20 = """for n in $(seq 20); do
@@ -43,7 +48,7 @@ onload = () => {
 
 
 def printed(language):
-    return re.findall(rf"^```{language}\n(.*?)^```", PAGE, re.M | re.S)
+    return re.findall(rf"^```{language}\n(.*?)^```", PAGE + PUBLISHING, re.M | re.S)
 
 
 def inline(end):
@@ -150,6 +155,24 @@ def test_workers_share_the_readings_and_get_those_that_waited(developer):
         developer.run(PUBLISH_20.format(f"waited{number}"))
         workers = [developer.start(command)]
         wait_until(lambda: len(set(re.findall(rf"waited{number}-\d+", workers[0].text))) == 20, DEADLINE, "it has the whole backlog")
+
+
+def test_the_careful_publisher_loses_nothing_to_a_full_queue_and_a_restart(developer):
+    developer.run("echo 'queues: [{name: backend, from: fleet/+/telemetry, max_messages: 2, when_full: refuse}]' >queue.yaml\n"
+                  "skeinmqctl apply -f queue.yaml")
+    sender = developer.start(SEND_FIVE + 'echo "exit code $?"')
+    sender.wait("retrying: Quota exceeded", DEADLINE)
+    developer.stop(developer.broker)
+    developer.start_broker()
+    worker = developer.start(inline("backend.py worker-1"))
+    sender.wait("exit code 0", DEADLINE)
+    worker.wait("telemetry 5$", DEADLINE)
+    assert list(dict.fromkeys(re.findall(r"telemetry (\d)$", worker.text, re.M))) == list("12345")
+
+
+def test_the_careful_publisher_reports_a_denied_topic(developer):
+    sender = developer.start(SEND_FIVE.replace("fleet/sensor-1", "fleet/sensor-2") + 'echo "exit code $?"')
+    sender.wait("refused: Not authorized\nexit code 1", DEADLINE)
 
 
 def test_the_page_in_a_browser(developer):

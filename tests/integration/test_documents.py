@@ -1,5 +1,6 @@
 """Every command block of README.md's first screen and of docs/getting-started.md, pasted as a whole, and the output that they promise."""
 
+import json
 import re
 
 import pytest
@@ -17,6 +18,24 @@ def test_first_screen_of_the_readme():
     with FreshClone() as clone:
         clone.start(start, r"INFO listener\.ready url=tcp://127\.0\.0\.1:1883").wait("Built skeinmqctl", PATIENCE)
         tutorial.check(clone.terminal(), message, ["hello"])
+
+
+@pytest.mark.as_released  # a sanitizer's build has no skeinmq-bench
+@pytest.mark.parametrize("owned", [True, False], ids=["the session's owner", "another node"])
+def test_the_readme_kills_a_node_and_gets_the_message(owned):
+    section = chapter(ROOT / "README.md", "Kill a node")
+    [(commands, shown)] = blocks(section)
+    with FreshClone() as clone:
+        demo, second = clone.start(re.search(r"`(deploy/.*?)`", section)[1], "Ctrl-C stops the demo"), clone.terminal()
+        # The owner depends on the order in which the nodes have joined.
+        tutorial.paste(second, commands.splitlines(keepends=True)[0])
+        owner = json.loads(tutorial.paste(second, "build/quickstart/cmd/skeinmqctl/skeinmqctl --json clients show pump\n"))["owner"]
+        victim = (int(owner.removeprefix("node-")) + (not owned)) % 3
+        ports = {"1883": str(1883 + victim), "1885": str(1883 + (victim + 2) % 3)}
+        tutorial.check(second, re.sub("1883|1885", lambda port: ports[port[0]], commands), shown)
+        wait_until(lambda: not clone.machine.run("ss", "-Hltn", f"sport = :{ports['1883']}"), PATIENCE, "the node is dead")
+        demo.interrupt()
+        assert not list(clone.folder.glob("build/quickstart/*.pid"))
 
 
 def test_the_commands_that_the_quickstart_prints_for_three_nodes():

@@ -110,6 +110,6 @@ WITH_ETCD = {"cluster.etcd": "http://127.0.0.1:2379", "cluster.listen": "127.0.0
 def test_a_configuration_of_43dda70_that_needs_one_more_key_is_told_which(settings, key, value):
     refused = check_config(settings)
     assert refused.returncode == 2 and key in refused.stderr
-    assert is_told((ROOT / "docs/upgrading.md").read_text().splitlines(), key)
+    assert is_told((ROOT / CHANGES).read_text().partition("\n### Upgrading from before 0.2.0\n")[2].splitlines(), key)
     mended = check_config({**settings, key: value})
     assert mended.returncode == 0, mended.stderr

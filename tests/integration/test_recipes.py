@@ -150,6 +150,8 @@ def test_the_recipes_for_access_work_together(reader: Reader) -> None:
     assert json.loads(reader.follow(page("users.md", "API")))["password"]
     reader.follow(page("users.md", "Import"))
     reader.follow(page("rate-limiting.md", "Ban a client"))
+    reader.follow(page("topics.md"))
+    assert not reader.run('client pub -V 5 -u meter-1 -P "$METER_PASSWORD" -i meter-1 -t fleet/meter-1/telemetry -m 1')
 
     in_a_file = page("authentication.md", "Users in a file")
     reader.save("acl.yaml", printed("yaml", page("authentication.md", "Access rules"))[0])

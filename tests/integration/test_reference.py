@@ -34,6 +34,10 @@ QUESTIONS = [
     ("What happens when a node fails?", "node fails", "clustering.md#what-happens-when-a-node-fails"),
     ("How many nodes does my fleet need?", "how many nodes", "sizing.md#plans"),
     ("Why did my message not arrive?", "did not arrive", "troubleshooting.md#my-message-did-not-arrive"),
+    ("When does an abandoned session end?", "session ends", "concepts.md#when-a-session-ends"),
+    ("How large may a message be?", "how large", "topics.md#how-large-a-message-can-be"),
+    ("What should a device do after 0x97?", "0x97", "publishing.md"),
+    ("Can a cluster span two sites?", "sites", "clustering.md#several-sites"),
 ]
 
 
@@ -72,6 +76,14 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     table = (ROOT / "README.md").read_text().split("\n## Figures")[1].split("\n## ")[0]
     figures = re.findall(r"(?<=\| )\d[\d,.]*(?: \S+)?(?= \|)", table)
     assert figures and [each for each in figures if f"| {each} |" not in (DOCS / "benchmarks.md").read_text()] == []
+
+
+def test_each_promise_names_a_test_and_each_exception_its_cause() -> None:
+    promises, _, rest = (DOCS / "guarantees.md").read_text().partition("\n## ")
+    rows = re.findall(r"^\|.*\|(.*)\|$", promises, re.M)[2:]
+    assert rows and [row for row in rows if "](../tests/" not in row] == []
+    exceptions = re.findall(r"^- .*", rest.partition("\n### A fixed list of nodes\n")[0], re.M)
+    assert exceptions and [each for each in exceptions if not re.match(r"- \*(MQTT|Physics|Design)\.\* ", each)] == []
 
 
 def test_each_refusal_that_a_page_names_is_explained() -> None:

@@ -8,7 +8,7 @@ import struct
 import pytest
 import sparkplug_payloads
 from admin_document import api
-from connectors import Site, blocks_of
+from connectors import DOCS, Site, blocks_of
 from definitions import apply, wait_for_catalog
 from formatted import db, definitions_of, postgres, target_of  # noqa: F401  (fixtures)
 from sparkplug_payloads import TIME_MS, VALUES
@@ -22,7 +22,7 @@ FORMAT, RECIPE, ALARM = (definitions_of(PAGE, number) for number in range(3))
 
 @pytest.fixture
 def site(tmp_path, db):  # noqa: F811
-    db.ask(blocks_of(PAGE, "sql")[0].replace("TO skeinmq", f"TO {db.user}"))
+    db.ask((DOCS / "sparkplug.sql").read_text().replace("TO skeinmq", f"TO {db.user}"))
     with Site(tmp_path, targets=[target_of(db)]) as running:
         wait_for_catalog(running.running)
         for document in (FORMAT, RECIPE, ALARM):
