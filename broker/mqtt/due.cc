@@ -26,6 +26,8 @@ double DueOfNumber(double number, TimeMs now) {
 }
 
 std::optional<double> DueOfText(const std::string& text, TimeMs now) {
+  if (text.size() > 1 && text[0] == '0' && absl::ascii_isdigit(static_cast<unsigned char>(text[1])))
+    return std::nullopt;  // as 0200, which means a time of day
   if (double number = 0; text.find_first_not_of("0123456789.") == std::string::npos)
     return absl::SimpleAtod(text, &number) ? std::optional(DueOfNumber(number, now)) : std::nullopt;
   if (text[0] < '0' || text[0] > '9') return std::nullopt;

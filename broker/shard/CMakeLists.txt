@@ -19,7 +19,7 @@ skein_library(shard_core UNIT core
     route_sync/unwanted_routes.cc
     publish/deliverer.cc publish/dispatcher.cc publish/fanout.cc publish/forwarder.cc publish/hint_queue.cc publish/hint_target.cc
     publish/job_search.cc publish/planner.cc publish/promises.cc publish/publish_intake.cc publish/retained_outlet.cc
-    publish/sender.cc
+    publish/sender.cc publish/taken_messages.cc
     jobs/backlog_receiver.cc jobs/ended_sessions.cc jobs/group_backlogs.cc jobs/group_offers.cc
     jobs/inherited_jobs.cc jobs/lanes.cc jobs/ordered_queues.cc
     jobs/ordered_workers.cc
@@ -27,8 +27,7 @@ skein_library(shard_core UNIT core
     clients/clients.cc clients/connect_handler.cc clients/declared_queues.cc clients/edge_permits.cc clients/edge_router.cc
     clients/forced_closes.cc clients/lifecycle.cc clients/load_shedder.cc clients/packet_handler.cc clients/packet_reader.cc
     clients/persisted_wills.cc clients/publish_handler.cc clients/rate_limiter.cc clients/relayed_clients.cc clients/relays.cc
-    clients/session_manager.cc clients/subscribe_handler.cc clients/taken_messages.cc clients/timers.cc clients/topic_questions.cc
-    clients/wills.cc
+    clients/session_manager.cc clients/subscribe_handler.cc clients/timers.cc clients/topic_questions.cc clients/wills.cc
     quotas/full_portions.cc quotas/full_queues.cc quotas/quota_enforcer.cc
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc

@@ -70,7 +70,8 @@ def burst(data: pathlib.Path, messages: int) -> None:
         late, during = time.time() - due - 1, []
         while value(broker, "skeinmq_scheduled_messages") > 0:
             during += [round_trip_ms(client) for _ in range(50)]
-        print(f"they fall due together, and are in a queue after {time.time() - due:.1f} s; one that is due a second later is {late:.2f} s late")
+        print(f"they fall due together, and are in a queue after {time.time() - due:.1f} s")
+        print(f"one that is due a second later is {late:.2f} s late")
         print(f"PUBACK of another client before: {summary(before)}; meanwhile: {summary(during) if during else 'it was over'}")
 
 

@@ -18,6 +18,7 @@ from etcd import EtcdCluster
 from http_callers import Caller, basic
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
+from republish_rules import rule
 from streams import served, since
 from support.broker import free_port, wait_until
 from support.metrics import value
@@ -96,7 +97,9 @@ def test_a_tenant_pays_for_its_room_and_its_messages_go_with_it(site):
     with contextlib.closing(greedy.join()) as client, contextlib.closing(other.join()) as neighbour:
         reasons = burst(client, [(f"$delayed/1h/t/{number}", b"x" * 1000) for number in range(120)])
         assert 50 < reasons.count(0) < 100 and set(reasons) == {0, QUOTA_EXCEEDED}
-        neighbour.publish("$delayed/1h/t", b"x", 1, ok=[0])
+        neighbour.publish("$delayed/1h/t", b"x", 1, props=[(wire.CORRELATION_DATA, b"theirs")], ok=[0])
+    assert "scheduled: 1 message" in ctl(site, "pending", "count", "theirs").stdout
+    assert "0 messages withdrawn" in ctl(site, "pending", "withdraw", "theirs", code=1).stdout
     assert [each["topic"] for each in json.loads(
         ctl(site, "--json", "--tenant", "other", "pending", "list", "--filter", "#").stdout)["scheduled_messages"]] == ["tenants/other/t"]
     ctl(site, "tenants", "delete", "greedy", "--yes")
@@ -106,7 +109,7 @@ def test_a_tenant_pays_for_its_room_and_its_messages_go_with_it(site):
 def test_the_results_of_one_message_do_not_replace_each_other(site, name):
     select = "SELECT 'reminders' AS topic, value AS payload, '1h' AS due FROM messages, json_each(payload)"
     assert ctl(site, "rules", "try", "--select", select, "--topic", "remind", "--message", "[1, 2]").stdout.count("is scheduled for") == 2
-    apply(site, {"connectors": [{"name": "remind", "type": "republish", "from": ["remind"], "select": select, "publish_to": ["reminders"]}]})
+    apply(site, {"connectors": [rule(select, "remind", publish_to=["reminders"], **{"from": ["remind"]})]})
     wait_until(lambda: "$connector/remind" in ctl(site, "explain", "remind").stdout, DEADLINE, "the rule has subscribed")
     ctl(site, "publish", "remind", "--message", "[1, 2, 3]", "--id", name)
     wait_until(lambda: len(scheduled(site, "reminders")) == 3, DEADLINE, "three results wait")
@@ -122,6 +125,17 @@ def test_the_recipe_for_silence_has_one_alarm_for_each_device(tmp_path):
             device.publish(f"fleet/{number % 2}/telemetry", b"{}", number // 2 % 2, retain=True)
         wait_until(lambda: value(node, "skeinmq_scheduled_total", step="replaced") == 8, DEADLINE, "each reading has replaced an alarm")
         assert sorted(each["topic"] for each in scheduled(node, "#")) == ["alarms/0/silent", "alarms/1/silent"]
+
+
+def test_a_result_without_room_holds_up_no_replacement(tmp_path):
+    select = "SELECT 'out/' || level(2) AS topic, '1h' AS due, 'x' AS due_id FROM messages"
+    config = config_of(connectors=[rule(select)], limits={"max_total_queued_bytes": "4MiB"})
+    with start_node(tmp_path, config) as node, contextlib.closing(back_end(node)) as device:
+        wait_until(lambda: "$connector/r" in ctl(node, "explain", "in/0").stdout, DEADLINE, "the rule has subscribed")
+        for number in [*range(40), 0]:
+            device.publish(f"in/{number}", b"x" * 50_000, 1)
+        wait_until(lambda: value(node, "skeinmq_scheduled_total", step="replaced") == 1, DEADLINE, "the first result is replaced")
+        assert api(node, "/api/v1/connectors/r/dead")["messages"]
 
 
 def test_before_the_cluster_version_a_due_time_is_refused(tmp_path):
@@ -167,8 +181,8 @@ def test_all_fall_due_through_a_kill_a_lost_disk_and_scaling(tmp_path, request):
     def schedule(numbers, payload):
         for start in range(0, len(numbers), 500):
             batch = numbers[start:start + 500]
-            writer.send(*(wire.publish(5, f"$delayed/{first_due + spread * each // count}/t/{each % 1000}", payload % each, 1, writer.new_id(),
-                                       props=[(wire.CORRELATION_DATA, b"%d" % each)]) for each in batch))
+            writer.send(*(wire.publish(5, f"$delayed/{first_due + spread * each // count}/t/{each % 1000}", payload % each, 1,
+                                       writer.new_id(), props=[(wire.CORRELATION_DATA, b"%d" % each)]) for each in batch))
             assert {writer.expect(wire.PUBACK).reason for _ in batch} == {0}
 
     def published():

@@ -12,6 +12,7 @@
 #include "broker/admin/operations/traces.h"
 #include "broker/admin/traces/traces.h"
 #include "broker/connectors/rule.h"
+#include "broker/mqtt/due.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
 
@@ -34,7 +35,9 @@ std::string CheckExplainQuery(const inspect::ExplainQuery& query) {
 }
 
 inspect::ExplainQuery ExplainQueryOf(const ops::ExplainTopic::Parameters& asked) {
-  return {.topic = asked.topic,
+  const bool subscribes = asked.subscribe || routing::HasWildcard(asked.topic);
+  const std::string_view final_topic = subscribes ? "" : mqtt::FinalTopicOf(asked.topic);
+  return {.topic = final_topic.empty() ? asked.topic : std::string(final_topic),
           .publisher = asked.client_id,
           .user_name = asked.username,
           .qos = static_cast<Qos>(asked.qos),
@@ -42,7 +45,7 @@ inspect::ExplainQuery ExplainQueryOf(const ops::ExplainTopic::Parameters& asked)
           .payload_bytes =
               asked.payload ? static_cast<uint32_t>(asked.payload->size()) : asked.payload_bytes,
           .limit = asked.limit,
-          .subscribes = asked.subscribe || routing::HasWildcard(asked.topic),
+          .subscribes = subscribes,
           .payload = asked.payload};
 }
 

@@ -402,8 +402,9 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
       !dispatcher_.IsWanted(outcome, *message, connection.http))
     reason = ReasonCode::kNoMatchingSubscribers;
   if (connection.internal && !once && !outcome.refused) [[unlikely]] {
-    // What refuses only during the delivery is the tenant's portion of a shared queue.
-    gate.sets_aside = intake_.PrefixAmongTenants(publish_, connection) != 0 &&
+    // What refuses only during the delivery is the tenant's portion of a shared queue, or the
+    // schedule. A rule that waited for that would hold up the replacements behind it.
+    gate.sets_aside = (due_.asked() || intake_.PrefixAmongTenants(publish_, connection) != 0) &&
                       cluster_.MayPromise(env_.now) && !journal_.disk_full();
     if (gate.sets_aside && std::exchange(gate.refused, false)) reason = ReasonCode::kQuotaExceeded;
   } else if (once) {

@@ -15,11 +15,11 @@
 #include "broker/shard/clients/edge_permits.h"
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/rate_limiter.h"
-#include "broker/shard/clients/taken_messages.h"
 #include "broker/shard/kernel/mount.h"
 #include "broker/shard/publish/dispatcher.h"
 #include "broker/shard/publish/promises.h"
 #include "broker/shard/publish/publish_intake.h"
+#include "broker/shard/publish/taken_messages.h"
 
 namespace skein::shard::publish {
 

@@ -87,7 +87,7 @@ void Shard::Stop() {
   while (!core_.stopped() && shared_.clock.Now() < deadline)
     Turn(50);
   core_.clients().CloseAll();
-  if (state_.cluster.clustered() || !state_.cluster.queuing_qos0().empty()) AwaitOtherShards();
+  if (state_.cluster.has_others() || !state_.cluster.queuing_qos0().empty()) AwaitOtherShards();
   // What they were told last has to arrive.
   const TimeMs farewell = shared_.clock.Now() + kStopGraceMs;
   while (!peers_.Finish() && shared_.clock.Now() < farewell)
@@ -96,7 +96,8 @@ void Shard::Stop() {
 }
 
 // No publisher repeats QoS 0, so each shard runs until what any shard has read is in its queues.
-// A shard that has lent a partition also has to write the borrower's last records.
+// A shard that has lent a partition also has to write the borrower's last records, and
+// each has to answer for the scheduled messages that another one has published.
 void Shard::AwaitOtherShards() {
   constexpr int kPollMs = 5;
   const TimeMs deadline = shared_.clock.Now() + 3 * kStopGraceMs;

@@ -124,7 +124,7 @@ Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gat
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, nullptr);
   // What takes several commits needs a name, so that a crash in between doubles nothing.
-  if (sliced && gate != nullptr) publication.dedup = options.dedup;
+  if ((sliced && gate != nullptr) || options.from_store) publication.dedup = options.dedup;
   if (!fanout_.matches().shared.empty()) {
     if (gate != nullptr && (paused_.any() || options.dedup.repeated)) [[unlikely]] {
       outcome.matched = DeliverBesidePause(&publication, options, sliced);
@@ -231,28 +231,27 @@ void Dispatcher::RetainEverywhere(Passage* passage) {
   matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
 }
 
-// Each has a deduplication id, by which its partition's owner sees that it has had to wait.
+// Only the gate says whether the schedule has had room, as it does if that is another shard's.
 [[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishEnvelope(const mqtt::MessagePtr& envelope,
-                                                                  Gate* gate, Options options) {
+                                                                  Gate* gate,
+                                                                  const Options& options) {
   Gate nobody;
   if (!cluster_.has_others()) {
     schedule_.Add(envelope, options.dedup, gate == nullptr ? &nobody : gate);
-    return {.matched = true, .refused = gate != nullptr && gate->refused};
+    return {.matched = true};
   }
   const session::PartitionId partition =
       schedule::PartitionOfTopic(schedule::Open(*envelope).message.topic, env_.options.partitions);
   Forwarder::Plan& plan = forwarder_.planner().PlanEnvelope(partition, *envelope);
   if (const auto reason = gate ? forwarder_.planner().WhyNoPromise(plan, *envelope) : std::nullopt)
     return Refuse(*envelope, *reason, gate);
-  if (options.dedup.id == 0) options.dedup.id = NewDedupId();
-  if (options.number != kNoPublication) tracker_.Find(options.number)->dedup_id = options.dedup.id;
   const bool here = !plan.here.scope.empty();
   Passage passage{envelope, options, plan, gate, options.number};
   SendToOthers(&passage);
   if (here)
     schedule_.Add(envelope, options.dedup, passage.gate == nullptr ? &nobody : passage.gate);
   if (passage.number != options.number) tracker_.Leave(passage.number, passage.gate);
-  return {.matched = true, .refused = gate != nullptr && gate->refused};
+  return {.matched = true};
 }
 
 [[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,

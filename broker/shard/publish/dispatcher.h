@@ -47,6 +47,7 @@ class Dispatcher
     NodeNumber client_owner = kNoNode;  // from EdgeRouter: the node of the publisher's session
     // The partition that stores the publisher's retained will, if that has the message's topic.
     session::PartitionId will_partition = kNoPartition;
+    bool from_store = false;  // it is removed there in a later commit, so a crash may repeat it
 
     // It is refused, and not counted, unless all its destinations can take it now.
     bool at_edge() const { return client_owner != kNoNode; }
@@ -131,7 +132,7 @@ class Dispatcher
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
   Outcome PublishWithIdentity(const mqtt::Message& message, Gate* gate, const Options& options);
   // Takes it to the partition in which it waits.
-  Outcome PublishEnvelope(const mqtt::MessagePtr& envelope, Gate* gate, Options options);
+  Outcome PublishEnvelope(const mqtt::MessagePtr& envelope, Gate* gate, const Options& options);
   Outcome PublishHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   // Its part after the match, where a group's copy may have to wait, or has waited before a crash.
   bool DeliverBesidePause(Publication* publication, const Options& options, bool sliced);

@@ -148,7 +148,7 @@ void DueMessages::Publish(Table* table, uint64_t rank, const mqtt::Message& enve
     const auto room = dispatcher_.JudgeRoom(message->topic(), message->qos(), message->cost());
     if (room.refused || room.nearly_full) return Block(table, topic);
   }
-  Dispatcher::Options options;
+  Dispatcher::Options options{.from_store = true};
   if (message->qos() == Qos::kExactlyOnce) {
     const uint64_t number = table->waiting.by_rank().at(rank).number;
     options.dedup = {StableHash(EntryKeyOf(rank) + EntryKeyOf(number), topic) | 1,

@@ -417,7 +417,9 @@ void Forwarder::SendHint(const HintQueue::Hint& hint) {
   } else {
     planner_.PartFor(cluster_.OwnerShard(target.partition)).groups.push_back(target.group);
   }
-  SendPlanned(hint.message, hint.dedup, number);
+  const bool scheduled = schedule::IsEnvelope(*hint.message);
+  SendPlanned(scheduled ? schedule::AsAcknowledged(*hint.message) : hint.message, hint.dedup,
+              number);
   tracker_.Answered(number, false);
 }
 

@@ -19,6 +19,7 @@ namespace {
 constexpr uint64_t kQosFlags = 3;
 constexpr uint64_t kRetainFlag = 4;
 constexpr uint64_t kFromBrokerFlag = 8;
+constexpr uint64_t kAcknowledgedFlag = 16;
 
 uint64_t TakeFigure(std::string_view* topic) {
   return ParseDigits(TakeField(topic, '/')).value_or(0);
@@ -33,16 +34,20 @@ std::string_view IdOf(const mqtt::Message& envelope) {
   return mqtt::PropertiesOf(envelope).correlation_data;
 }
 
+std::string TopicOfEnvelope(const Contents& contents) {
+  const mqtt::Message::Init& message = contents.message;
+  const uint64_t flags = static_cast<uint64_t>(message.qos) | (message.retain ? kRetainFlag : 0) |
+                         (message.from_broker ? kFromBrokerFlag : 0) |
+                         (contents.acknowledged ? kAcknowledgedFlag : 0);
+  return absl::StrCat(AsAbsl(kEnvelopeRoot), std::max<TimeMs>(contents.due, 0), "/", flags, "/",
+                      message.expiry_seconds, "/", AsAbsl(message.topic));
+}
+
 }  // namespace
 
 mqtt::MessagePtr Seal(const mqtt::Message& message, TimeMs due, const mqtt::Origin& publisher) {
-  const uint64_t flags = static_cast<uint64_t>(message.qos()) |
-                         (message.retain() ? kRetainFlag : 0) |
-                         (message.from_broker() ? kFromBrokerFlag : 0);
-  const std::string topic =
-      absl::StrCat(AsAbsl(kEnvelopeRoot), std::max<TimeMs>(due, 0), "/", flags, "/",
-                   message.expiry_seconds(), "/", AsAbsl(message.topic()));
   mqtt::Message::Init init = message.ToInit();
+  const std::string topic = TopicOfEnvelope({due, init, {}});
   init.topic = topic;
   init.qos = std::max(init.qos, Qos::kAtLeastOnce);
   init.retain = false;
@@ -50,6 +55,15 @@ mqtt::MessagePtr Seal(const mqtt::Message& message, TimeMs due, const mqtt::Orig
   init.expiry_seconds = mqtt::Message::kNoExpiry;
   return mqtt::Message::Make(init, message.has_origin() ? message.origin() : publisher,
                              message.has_large_payload() ? message.large_payload() : nullptr);
+}
+
+mqtt::MessagePtr AsAcknowledged(const mqtt::Message& envelope) {
+  Contents contents = Open(envelope);
+  contents.acknowledged = true;
+  const std::string topic = TopicOfEnvelope(contents);
+  mqtt::Message::Init init = envelope.ToInit();
+  init.topic = topic;
+  return envelope.With(init);
 }
 
 Contents Open(const mqtt::Message& envelope) {
@@ -62,6 +76,7 @@ Contents Open(const mqtt::Message& envelope) {
   message.from_broker = (flags & kFromBrokerFlag) != 0;
   message.expiry_seconds = static_cast<uint32_t>(TakeFigure(&topic));
   message.topic = topic;
+  contents.acknowledged = (flags & kAcknowledgedFlag) != 0;
   return contents;
 }
 

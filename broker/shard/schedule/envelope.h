@@ -25,6 +25,8 @@ inline bool IsEnvelope(const mqtt::Message& message) {
 
 // publisher: pays for the room, unless the message has an origin of its own.
 mqtt::MessagePtr Seal(const mqtt::Message& message, TimeMs due, const mqtt::Origin& publisher);
+// Returns the envelope with Contents::acknowledged.
+mqtt::MessagePtr AsAcknowledged(const mqtt::Message& envelope);
 
 struct Contents {
   TimeMs due = 0;
@@ -32,6 +34,7 @@ struct Contents {
   mqtt::Message::Init message;
   // A later message with the same topic and id replaces it; empty: it has none.
   std::string_view id;
+  bool acknowledged = false;  // it has waited in an outbox
 };
 // Needs IsEnvelope().
 Contents Open(const mqtt::Message& envelope);

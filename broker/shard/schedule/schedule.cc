@@ -38,9 +38,9 @@ void Schedule::Add(const mqtt::MessagePtr& envelope, const DedupId& dedup, Gate*
   const uint64_t number =
       contents.id.empty() ? journal_.NewKeyNumber() : NumberOfId(topic, contents.id);
   if (journal_.disk_full()) return Refuse(*envelope, LimitHit::kReserveBytes, gate);
-  // What has waited in an outbox is acknowledged, and a refusal would stop all that is behind it.
+  // A refusal would stop all that is behind it in its outbox.
   if (const auto limit =
-          dedup.repeated ? std::nullopt : Judge(table, number, holder, envelope->cost()))
+          contents.acknowledged ? std::nullopt : Judge(table, number, holder, envelope->cost()))
     return Refuse(*envelope, *limit, gate);
 
   if (const std::optional<uint64_t> earlier = table.waiting.RankOf(number)) {
@@ -53,7 +53,7 @@ void Schedule::Add(const mqtt::MessagePtr& envelope, const DedupId& dedup, Gate*
   time.set_rank(rank);
   time.set_cost(envelope->cost());
   time.set_holder(holder);
-  if (envelope->qos() == Qos::kExactlyOnce && dedup.id != 0) window_.Remember(dedup.id, partition);
+  if (dedup.id != 0) window_.Remember(dedup.id, partition);
   const std::string key = EntryKeyOf(number);
   journal_.Append({partition},
                   session::PutEntry{EntryKind::kScheduledTime, key, time.SerializeAsString()});

@@ -55,7 +55,7 @@ class Timetable {
     const bool is_new =
         ranks_.emplace(number, rank).second &&
         by_rank_.emplace(rank, Waiting{number, room_.Charge(holder, cost), cost}).second;
-    SKEIN_CHECK(is_new) << "scheduled message " << number << " with rank " << rank;
+    SKEIN_CHECK(is_new) << "a scheduled message has the number or the rank of another";
   }
   // Needs a rank that is there.
   void Remove(uint64_t rank) {

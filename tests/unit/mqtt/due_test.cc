@@ -39,8 +39,9 @@ TEST(DueTest, ReadsDelaysAndPointsInTime) {
 }
 
 TEST(DueTest, NamesWhatIsWrong) {
-  for (const char* const text : {"", ".", "1.2.3", "-5", " 5", "5x", "02:00", "2027-01-15T09:00:00",
-                                 "2027-02-30T09:00:00Z", "infinite-future", "nan", "1e3"})
+  for (const char* const text :
+       {"", ".", "1.2.3", "-5", " 5", "5x", "02:00", "0200", "2027-01-15T09:00:00",
+        "2027-02-30T09:00:00Z", "infinite-future", "nan", "1e3"})
     EXPECT_THAT(CauseOf(ParseDue(text, kDueNow)), HasSubstr("neither")) << text;
   for (const char* const text : {"367d", "999999999", "1800000060000000", "9999-01-01T00:00:00Z"})
     EXPECT_THAT(CauseOf(ParseDue(text, kDueNow)), HasSubstr("a year ahead")) << text;

@@ -186,6 +186,32 @@ TEST_F(ScheduleTest, OneUserTakesAQuarterOfTheQuotaAndLeavesRoomForTheNext) {
   EXPECT_EQ(node().Dropped(DropReason::kScheduleFull), 2U);
 }
 
+TEST_F(ScheduleTest, ARefusedQos2MessageThatComesAgainNeedsRoomLikeAnyOther) {
+  NodeOptions options;
+  options.limits.max_total_queued_bytes = 100'000;
+  Begin(options);
+  Play(R"(
+    o> connect v311 keep
+    o< connack
+    o> publish 1 $delayed/5/u bytes:30000 q2
+    o< closed
+    o> connect v311 keep
+    o< connack present
+    o> publish 1 $delayed/5/u bytes:30000 q2 dup
+    o< closed
+  )");
+  EXPECT_EQ(Waiting(), 0);
+}
+
+TEST_F(ScheduleTest, ACrashBeforeItsRemovalDoesNotRepeatAQos2Message) {
+  Begin();
+  Play("d drops\np> publish 1 $delayed/1/t/a m q2\np< pubrec 1\nhold disk\nwait 1020");
+  node().MakeDurable(0);
+  Play("crash\nrelease disk\nwait 20");
+  EXPECT_EQ(Waiting(), 0);
+  EXPECT_EQ(node().session("d")->stored.messages, 1U);
+}
+
 TEST_F(ScheduleTest, AScanListsInPagesAndWithdrawsByIdOrFilter) {
   Begin();
   for (const char* const rest : {"t/a m correlation=x", "t/a m correlation=y", "t/a m", "t/b m"})

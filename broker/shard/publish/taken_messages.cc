@@ -1,4 +1,4 @@
-#include "broker/shard/clients/taken_messages.h"
+#include "broker/shard/publish/taken_messages.h"
 
 namespace skein::shard::publish {
 
