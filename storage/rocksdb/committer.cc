@@ -5,6 +5,7 @@
 #include <variant>
 
 #include <rocksdb/db.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/snapshot.h>
 
 #include "storage/log/frame.h"
@@ -86,7 +87,8 @@ void Committer::HandedOver(ShardId shard, session::Lsn last) {
 
 void Committer::Run() {
   pthread_setname_np(pthread_self(), "committer");
-  bool more = false;  // housekeeping
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // else it counts each comparison of keys
+  bool more = false;                                    // housekeeping
   while (true) {
     const bool stopping = stop_.load();  // what was handed over before is taken below
     NoteBusy();

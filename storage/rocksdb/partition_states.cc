@@ -1,9 +1,12 @@
 #include "storage/rocksdb/partition_states.h"
 
+#include <optional>
+
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
 
 #include "broker/base/check.h"
+#include "broker/base/status.h"
 #include "skein/storage/v1/state.pb.h"
 #include "storage/rocksdb/body_uses.h"
 #include "storage/rocksdb/database.h"
@@ -152,31 +155,31 @@ uint64_t PartitionStates::dirty_bytes() const {
   return rows_->dirty_bytes() + bodies_->dirty_bytes();
 }
 
-absl::Status PartitionStates::ReadPage(const session::QueueRead& request,
-                                       session::QueuePage* page) {
-  page->key = request.key;
-  page->token = request.token;
-  SessionRow row;
-  bool found = false;
-  bool cached = false;
-  const rocksdb::Snapshot* snapshot = nullptr;
+absl::Status PartitionStates::ReadPages(std::span<const session::QueueRead> requests,
+                                        std::span<session::QueuePage> pages) {
+  std::vector<std::optional<QueueOutline>> queues(requests.size());  // nothing: not in memory
+  std::optional<QueueSnapshot> source;
   {
     // A row that is not in memory is in the database as it should be: the snapshot is taken while
     // that is known.
     MutexLock lock(mutex_);
-    if (const CachedRow* peek = rows_->Peek(request.key); peek != nullptr) {
-      cached = true;
-      found = peek->life == RowLife::kLive;
-      if (found) row.queue = peek->row.queue;
+    for (size_t i = 0; i < requests.size(); ++i) {
+      if (const CachedRow* peek = rows_->Peek(requests[i].key); peek != nullptr)
+        queues[i] = peek->life == RowLife::kLive ? peek->row.queue : QueueOutline();
     }
-    snapshot = database_->db()->GetSnapshot();
+    source.emplace(database_, payloads_.get());
   }
-  if (!cached) found = SessionRows::ReadLive(database_, request.key, snapshot, &row);
-  if (!found) row.queue = {};
-  const absl::Status status =
-      ReadQueuePage(database_, *payloads_, snapshot, row.queue, request, page);
-  database_->db()->ReleaseSnapshot(snapshot);
-  return status;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    if (!queues[i]) {
+      SessionRow row;
+      const bool live = SessionRows::ReadLive(database_, requests[i].key, source->snapshot(), &row);
+      queues[i] = live ? std::move(row.queue) : QueueOutline();
+    }
+    pages[i].key = requests[i].key;
+    pages[i].token = requests[i].token;
+    RETURN_IF_ERROR(source->ReadPage(*queues[i], requests[i], &pages[i]));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace skein::storage

@@ -29,6 +29,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -98,8 +99,13 @@ class PartitionStates {
   // About how much a checkpoint would write now.
   uint64_t dirty_bytes() const;
 
-  // Reads a page; request.after is the caller's business. An unknown session has an empty queue.
-  absl::Status ReadPage(const session::QueueRead& request, session::QueuePage* page);
+  // Reads a page for each request; request.after is the caller's business. An unknown session has
+  // an empty queue.
+  absl::Status ReadPages(std::span<const session::QueueRead> requests,
+                         std::span<session::QueuePage> pages);
+  absl::Status ReadPage(const session::QueueRead& request, session::QueuePage* page) {
+    return ReadPages({&request, 1}, {page, 1});
+  }
 
  private:
   absl::Status LoadPartition(session::PartitionId partition) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -28,12 +28,14 @@ constexpr uint64_t kMaxSkip = 16;
 constexpr uint64_t kMostReserved = 1'024;  // entries of a page
 constexpr int kMostSegments = 64;          // of a stream, for one page
 
-class PageReader {
+}  // namespace
+
+class QueueSnapshot::PageReader {
  public:
-  PageReader(Database* database, const PayloadStore& payloads, const rocksdb::Snapshot* snapshot,
-             const QueueOutline& queue, const session::QueueRead& request, session::QueuePage* page)
-      : database_(database), payloads_(payloads), queue_(queue), request_(request), page_(page) {
-    options_.snapshot = snapshot;
+  PageReader(QueueSnapshot* source, const QueueOutline& queue, const session::QueueRead& request,
+             session::QueuePage* page)
+      : source_(*source), queue_(queue), request_(request), page_(page) {
+    options_.snapshot = source->snapshot();
   }
 
   absl::Status Read();
@@ -59,8 +61,9 @@ class PageReader {
            (page_->entries.size() >= request_.max_messages || bytes_ >= request_.max_bytes);
   }
 
-  Database* const database_;
-  const PayloadStore& payloads_;
+  QueueSnapshot& source_;
+  Database* const database_ = source_.database_;
+  const PayloadStore& payloads_ = source_.payloads_;
   const QueueOutline& queue_;
   const session::QueueRead& request_;
   session::QueuePage* const page_;
@@ -72,7 +75,7 @@ class PageReader {
   std::vector<std::pair<uint64_t, size_t>> shared_;  // body number, index of the entry
 };
 
-absl::Status PageReader::Read() {
+absl::Status QueueSnapshot::PageReader::Read() {
   page_->entries.clear();
   page_->next = request_.from;
   page_->end = true;
@@ -80,15 +83,11 @@ absl::Status PageReader::Read() {
   return ReadBodies();
 }
 
-absl::Status PageReader::ReadEntries() {
+absl::Status QueueSnapshot::PageReader::ReadEntries() {
   const uint64_t from = std::max(request_.from, queue_.first_sequence);
   if (from > queue_.last_sequence) return absl::OkStatus();
-  const Key end = QueueKey(request_.key, queue_.last_sequence + 1);
-  const rocksdb::Slice bound = AsSlice(end);
-  options_.iterate_upper_bound = &bound;
-  const std::unique_ptr<rocksdb::Iterator> each(
-      database_->db()->NewIterator(options_, database_->family(Family::kQueue)));
-  options_.iterate_upper_bound = nullptr;
+  rocksdb::Iterator* const each =
+      source_.IteratorUpTo(QueueKey(request_.key, queue_.last_sequence + 1));
   each->Seek(AsSlice(QueueKey(request_.key, queue_.gone.NextAbsent(from))));
   page_->entries.reserve(
       std::min<uint64_t>({request_.max_messages, queue_.last_sequence + 1 - from, kMostReserved}));
@@ -114,7 +113,7 @@ absl::Status PageReader::ReadEntries() {
   return absl::DataLossError("reading a queue: " + each->status().ToString());
 }
 
-absl::Status PageReader::ReadRange() {
+absl::Status QueueSnapshot::PageReader::ReadRange() {
   const bool backwards = request_.range.backwards;
   uint64_t from = std::max(request_.from, queue_.first_sequence);
   uint64_t below = std::min(request_.range.below, queue_.last_sequence + 1);
@@ -153,7 +152,7 @@ absl::Status PageReader::ReadRange() {
 }
 
 // ParseProto() would free the entry's message and its strings, only to allocate them again.
-bool PageReader::ParseEntry(const rocksdb::Slice& value) {
+bool QueueSnapshot::PageReader::ParseEntry(const rocksdb::Slice& value) {
   v1::Message* const message = enqueued_.release_message();
   enqueued_.Clear();
   if (message != nullptr) message->Clear();
@@ -161,7 +160,7 @@ bool PageReader::ParseEntry(const rocksdb::Slice& value) {
   return enqueued_.MergeFromString(entry_bytes_.assign(value.data(), value.size()));
 }
 
-absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value) {
+absl::Status QueueSnapshot::PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value) {
   if (!ParseEntry(value)) return absl::DataLossError("a queue entry is damaged");
   session::StoredDelivery& entry = page_->entries.emplace_back();
   entry.sequence = sequence;
@@ -197,7 +196,7 @@ absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value
   return absl::OkStatus();
 }
 
-absl::Status PageReader::ReadBodies() {
+absl::Status QueueSnapshot::PageReader::ReadBodies() {
   if (shared_.empty()) return absl::OkStatus();
   std::sort(shared_.begin(), shared_.end());
   std::vector<Key> keys;
@@ -233,12 +232,24 @@ absl::Status PageReader::ReadBodies() {
   return absl::OkStatus();
 }
 
-}  // namespace
+QueueSnapshot::QueueSnapshot(Database* database, const PayloadStore* payloads)
+    : database_(database), payloads_(*payloads), snapshot_(database->db()) {}
 
-absl::Status ReadQueuePage(Database* database, const PayloadStore& payloads,
-                           const rocksdb::Snapshot* snapshot, const QueueOutline& queue,
-                           const session::QueueRead& request, session::QueuePage* page) {
-  return PageReader(database, payloads, snapshot, queue, request, page).Read();
+absl::Status QueueSnapshot::ReadPage(const QueueOutline& queue, const session::QueueRead& request,
+                                     session::QueuePage* page) {
+  return PageReader(this, queue, request, page).Read();
+}
+
+rocksdb::Iterator* QueueSnapshot::IteratorUpTo(const Key& end) {
+  end_ = end;
+  bound_ = AsSlice(end_);
+  if (iterator_ == nullptr) {
+    rocksdb::ReadOptions options;
+    options.snapshot = snapshot();
+    options.iterate_upper_bound = &bound_;
+    iterator_.reset(database_->db()->NewIterator(options, database_->family(Family::kQueue)));
+  }
+  return iterator_.get();
 }
 
 }  // namespace skein::storage

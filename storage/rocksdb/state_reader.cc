@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include <rocksdb/perf_level.h>
 #include <rocksdb/snapshot.h>
 
 #include "storage/rocksdb/database.h"
@@ -139,6 +140,7 @@ void StateReader::Applied(const Snapshot& snapshot) {
 
 void StateReader::Run() {
   pthread_setname_np(pthread_self(), "state-reader");
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // else it counts each comparison of keys
   while (!stop_.load()) {
     if (!ServeSome()) signal_.Wait(std::chrono::seconds(1));
   }
@@ -157,8 +159,7 @@ bool StateReader::ServeSome() {
       read.payload = parts_.states->payloads()->Read(read.id, nullptr);
       link->payloads.Put(std::move(read));
     }
-    for (const session::QueueRead& request : ready.queues)
-      Serve(request, link);
+    if (!ready.queues.empty()) Serve(ready.queues, link);
     for (const auto& asked : ready.sessions)
       link->session_pages.Put(
           ReadSessionPage(parts_.database, asked.snapshot->snapshot(), asked.request));
@@ -197,12 +198,14 @@ StateReader::Asked StateReader::TakeReady(size_t shard) {
   return ready;
 }
 
-void StateReader::Serve(const session::QueueRead& request, ShardLink* link) {
-  session::QueuePage page;
-  const absl::Status status = parts_.states->ReadPage(request, &page);
+void StateReader::Serve(const std::deque<session::QueueRead>& asked, ShardLink* link) {
+  const std::vector<session::QueueRead> requests(asked.begin(), asked.end());
+  std::vector<session::QueuePage> pages(requests.size());
+  const absl::Status status = parts_.states->ReadPages(requests, pages);
   if (!status.ok()) parts_.database->Fail("reading a queue", status.ToString());
-  StoreStats::Add(&parts_.stats->pages_read, 1);
-  link->queue_pages.Put(std::move(page));
+  StoreStats::Add(&parts_.stats->pages_read, pages.size());
+  for (session::QueuePage& page : pages)
+    link->queue_pages.Put(std::move(page));
 }
 
 void StateReader::Serve(const AtOnce<replication::StateRead>& asked, size_t shard) {

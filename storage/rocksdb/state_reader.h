@@ -91,7 +91,7 @@ class StateReader {
   void Run();
   bool ServeSome();
   Asked TakeReady(size_t shard);
-  void Serve(const session::QueueRead& request, ShardLink* link);
+  void Serve(const std::deque<session::QueueRead>& asked, ShardLink* link);
   void Serve(const AtOnce<replication::StateRead>& asked, size_t shard);
 
   const Parts parts_;

@@ -190,6 +190,28 @@ TEST_F(PartitionStatesTest, PagesEndAtTheirLimits) {
   EXPECT_TRUE(node_.Read(99).end) << "an unknown session";
 }
 
+TEST_F(PartitionStatesTest, PagesThatAreReadTogetherEndWithTheirOwnQueues) {
+  for (const uint64_t session : {1, 2, 3}) {
+    node_.Connect(session, "c");
+    node_.EnqueueOwn(session, 1, "flushed " + std::to_string(session));
+  }
+  node_.Commit();
+  node_.Flush();
+  node_.EnqueueOwn(2, 2, "in memory");
+  node_.Commit();
+
+  std::vector<session::QueueRead> requests;
+  for (const uint64_t session : {1, 3, 9, 2, 1})
+    requests.push_back({node_.KeyOf(session), session, 1, 10, UINT64_MAX});
+  std::vector<session::QueuePage> pages(requests.size());
+  ASSERT_TRUE(node_.states().ReadPages(requests, pages).ok());
+  EXPECT_THAT(Payloads(pages[0]), ElementsAre("flushed 1"));
+  EXPECT_THAT(Payloads(pages[1]), ElementsAre("flushed 3"));
+  EXPECT_THAT(Payloads(pages[2]), IsEmpty());
+  EXPECT_THAT(Payloads(pages[3]), ElementsAre("flushed 2", "in memory"));
+  EXPECT_THAT(Payloads(pages[4]), ElementsAre("flushed 1"));
+}
+
 TEST_F(PartitionStatesTest, ABodyGoesWithItsLastUse) {
   for (const uint64_t session : {1, 2, 3})
     node_.Connect(session, "c");
