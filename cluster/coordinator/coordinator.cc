@@ -458,7 +458,7 @@ absl::StatusOr<bool> Coordinator::RestoreState(bool lose_newer) {
 }
 
 void Coordinator::Publish() {
-  CoordinatorView view{state_, core_->View(), store_error_, lost_};
+  CoordinatorView view{{}, core_->View(), store_error_, lost_};
   if (write_failure_) {
     view.node.store_silent_ms =
         std::max({view.node.store_silent_ms, stepped_at_ - write_failure_->since, TimeMs{1}});
@@ -468,6 +468,8 @@ void Coordinator::Publish() {
   view.state_missing = store_code_ == absl::StatusCode::kNotFound;
   const std::lock_guard lock(mutex_);
   view.node.intent = intent_;
+  view.state = std::move(view_.state);
+  if (view.state != state_) view.state = state_;  // a copy allocates twice for each partition
   view_ = std::move(view);
 }
 

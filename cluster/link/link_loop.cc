@@ -41,7 +41,7 @@ void LinkLoop::Run() {
   bool ending = false;
   for (;;) {
     TimeMs next = kNever;
-    for (const Peer& peer : peers_)
+    for (const Peer& peer : used_peers())
       next = std::min({next, ProbeAt(peer), DialAt(peer)});
     std::unique_lock lock(mutex_);
     const TimeMs wait = std::clamp<TimeMs>(next - options_.clock(), 0, ExitProbe::kIntervalMs);
@@ -77,17 +77,17 @@ void LinkLoop::Run() {
 }
 
 void LinkLoop::RunTimers(TimeMs now) {
-  for (Peer& peer : peers_) {
+  for (Peer& peer : used_peers()) {
     if (peer.stream != nullptr && peer.finish_by <= now) EndLink(&peer);
   }
   EndSilent(now);
   if (now >= meter_at_) {
     meter_at_ = now + 1'000;
     table_.MeterLoss(now);
-    for (Peer& peer : peers_)
+    for (Peer& peer : used_peers())
       peer.probe.WatchWitness(now);
   }
-  for (Peer& peer : peers_) {
+  for (Peer& peer : used_peers()) {
     if (DialAt(peer) <= now) Dial(&peer, now);
   }
   for (auto& [stream, state] : streams_) {
@@ -95,7 +95,7 @@ void LinkLoop::RunTimers(TimeMs now) {
                         (state.IsLink(stream) && !state.complete());
     if (silent && now - state.opened_at > kHelloMs) stream->End();
   }
-  for (Peer& peer : peers_) {
+  for (Peer& peer : used_peers()) {
     if (ProbeAt(peer) <= now) ProbePort(&peer, now);
   }
   for (auto& [stream, state] : streams_) {
@@ -111,6 +111,7 @@ void LinkLoop::SetMembers(std::vector<Member> members) {
     if (member.number == options_.self || member.number >= peers_.size()) continue;
     Peer& peer = peers_[member.number];
     stays[member.number] = true;
+    used_ = std::max(used_, member.number + size_t{1});
     if (peer.member == member) continue;
     // The link may have been there before the state had the new address.
     const bool linked = peer.stream != nullptr && peer.member.node == member.node &&
@@ -381,7 +382,7 @@ void LinkLoop::Lost(Stream* stream, StreamState* state, const std::string& why) 
 void LinkLoop::EndSilent(TimeMs now) {
   if (now - std::exchange(turned_at_, now) > kStallMs) resumed_at_ = now;
   if (now - resumed_at_ < kStallMs) return;
-  for (const Peer& peer : peers_) {
+  for (const Peer& peer : used_peers()) {
     if (peer.stream == nullptr) continue;
     const shard::NodeNumber node = peer.member.number;
     if (const std::optional<TimeMs> ms = table_.CheckSilence(node, now)) {

@@ -12,6 +12,7 @@
 #include <mutex>
 #include <optional>
 #include <random>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
@@ -137,6 +138,8 @@ class LinkLoop {
     inbox_.work = true;
     wake_.notify_one();
   }
+  // No other number has ever had a member.
+  std::span<Peer> used_peers() { return {peers_.data(), used_}; }
   void Run();
   void RunTimers(TimeMs now);
   void SetMembers(std::vector<Member> members);
@@ -181,6 +184,7 @@ class LinkLoop {
 
   // The thread's.
   std::vector<Peer> peers_ = std::vector<Peer>(shard::kMaxNodes);  // by number
+  size_t used_ = 0;
   Numbers numbers_;
   std::map<Stream*, StreamState> streams_;
   std::minstd_rand random_{std::random_device{}()};
