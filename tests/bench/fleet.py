@@ -12,7 +12,7 @@ The gap is the longest pause of deliveries after a node has failed. Exit code 1 
 or repeated message; the failure of another broker is reported in its row.
 
 BifroMQ gets faster for minutes while Java compiles it. So it repeats each load until its CPU figure is steady, and gets no figure if
-that takes longer than --warm-minutes. It keeps three copies and does not sync. Its ratios are to SkeinMQ with three copies, which syncs.
+that takes longer than --warm-minutes. It keeps three copies, as SkeinMQ does, but does not sync.
 """
 
 import argparse
@@ -36,12 +36,12 @@ from compare import BENCH, BROKER_CORE, GENERATOR_CORE, Failure, raise_descripto
 from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS, WARM_UP, WATCHED, Outage
 from offline import fdatasyncs
 from peers import BifroMq, FlashMq, Mosquitto, Nats, RabbitMq
-from setups import DATA, Skein
+from setups import DATA, DEFAULT_COPIES, Skein
 
 ONE, THREE, BASE = "1 node", "3 nodes", "baseline, "
 UNWAITED = "1 node, ack_wait 0"
 WARM_UP_SECONDS = 16  # and a quarter more
-THREE_COPIES = "3 nodes, 3 copies"
+TWO_SHARDS = "1 node, 2 shards"
 STEADY_RUNS, STEADY_SECONDS, STEADY_SPREAD = 4, 24, 1.1  # so many successive runs of that length differ by this factor at most
 COLUMNS = {"cpu_us": "CPU us", "per_second": "a second", "p99_ms": "p99 ms", "memory_mib": "MiB", "syncs": "syncs", "bytes": "bytes",
            "puback_ms": "PUBACK ms", "bystander_ms": "bystander", "gap_s": "gap s"}
@@ -60,8 +60,8 @@ RATIOS = {
                                 ("RabbitMQ, 3 nodes", THREE, "late back end, 300/s"),
                                 ("RabbitMQ, 3 nodes", THREE, "late back end, saturated"),
                                 ("FlashMQ", ONE, "one in flight, QoS 0"), ("FlashMQ", ONE, "one in flight, QoS 1"))},
-    **{f"BifroMQ against SkeinMQ with three copies, {title}": (1, (title, f"BifroMQ, {THREE}"), (title, THREE_COPIES), "cpu_us")
-       for title in LOADS},
+    **{f"BifroMQ against SkeinMQ, {title}": (1, (title, f"BifroMQ, {THREE}"), (title, THREE), "cpu_us") for title in LOADS},
+    **{f"two shards against one, {title}": (1, (title, TWO_SHARDS), (title, ONE), "cpu_us") for title in LOADS},
 }
 
 
@@ -75,7 +75,7 @@ def print_machine():
 def setups_of(options):
     """{name: (setup, the groups of loads that it runs)}"""
     slow_sync = str(pathlib.Path(options.bench).resolve().parents[2] / "tests/bench/libskein_slow_sync.so")
-    ours = {ONE: ({"nodes": 1}, "one"), THREE: ({"nodes": 3}, "three"),
+    ours = {ONE: ({"nodes": 1}, "one"), THREE: ({"nodes": 3}, "three"), TWO_SHARDS: ({"nodes": 1, "shards": 2}, "shards"),
             "3 nodes, 2 shards": ({"nodes": 3, "shards": 2}, "variant"),
             "3 nodes, mutual TLS": ({"nodes": 3, "tls_between_nodes": True}, "variant"),
             "3 nodes, 2 shards, mutual TLS": ({"nodes": 3, "shards": 2, "tls_between_nodes": True}, "variant"),
@@ -84,8 +84,8 @@ def setups_of(options):
     found = {}
     for name, (fields, group) in ours.items():
         if options.baseline and name != UNWAITED:
-            found[BASE + name] = (Skein(options.baseline, **fields), group)
-        found[name] = (Skein(options.skeinmqd, **fields), group)
+            found[BASE + name] = (Skein(options.baseline, copies=options.copies, **fields), group)
+        found[name] = (Skein(options.skeinmqd, copies=options.copies, **fields), group)
     if options.mosquitto:
         found |= {"mosquitto": (Mosquitto(options.mosquitto), "memory"),
                   "mosquitto, nodelay": (Mosquitto(options.mosquitto, nodelay=True), "memory")}
@@ -96,8 +96,6 @@ def setups_of(options):
             found |= {f"{name}, {ONE}": (kind(program, 1), "storing"), f"{name}, {THREE}": (kind(program, 3), "storing peer-cluster")}
     if options.bifromq:
         found[f"BifroMQ, {THREE}"] = (BifroMq(options.bifromq, 3), "storing")
-    if options.bifromq or options.rabbitmq:  # they keep three copies
-        found[THREE_COPIES] = (Skein(options.skeinmqd, 3, settings=("cluster.copies=3",)), "storing")
     return {name: each for name, each in found.items() if not options.setup or name in options.setup}
 
 
@@ -108,7 +106,7 @@ def parties_of(options, setups):
         for name, (_, groups) in setups.items():
             if set(groups.split()).isdisjoint(load.groups.split()) or (options.load and not any(text in title for text in options.load)):
                 continue
-            party = "" if groups in ("one", "three", "unwaited", "memory") else name.removeprefix(BASE)
+            party = "" if groups in ("one", "three", "shards", "unwaited", "memory") else name.removeprefix(BASE)
             parties[(title, name) if isinstance(load, Outage) else party].append((title, name))
     return parties.values()
 
@@ -229,6 +227,7 @@ def parse_arguments():
     parser.add_argument("--mosquitto", default=shutil.which("mosquitto", path="/usr/sbin"))
     for flag in ("--rabbitmq", "--nats", "--flashmq", "--bifromq"):
         parser.add_argument(flag, metavar="PROGRAM")
+    parser.add_argument("--copies", type=arguments.count, default=DEFAULT_COPIES, help="in SkeinMQ's clusters (%(default)s)")
     parser.add_argument("--rounds", type=arguments.count, default=3, help="how often each load is run (%(default)s)")
     parser.add_argument("--seconds", type=arguments.positive, default=2, help="measured time of each run (%(default)s)")
     parser.add_argument("--warm-minutes", type=arguments.positive, default=20, help="time for BifroMQ to become steady (%(default)s)")

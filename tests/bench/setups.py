@@ -17,6 +17,7 @@ from support.metrics import value
 DATA = os.environ.get("TMPDIR", "/var/tmp")
 # The broker's defaults, which the tests' cluster shortens.
 DEFAULT_TIMERS = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m"}
+DEFAULT_COPIES = 3
 PASSWORD = "abcdefghijkmnpqrstuvwxyz23"
 
 
@@ -69,6 +70,7 @@ class Skein:
     program: str
     nodes: int
     shards: int = 1
+    copies: int = DEFAULT_COPIES
     tls_between_nodes: bool = False
     preload: str = ""
     settings: tuple[str, ...] = ()  # KEY=VALUE
@@ -118,7 +120,8 @@ class Site:
 class Cluster(EtcdCluster):
     def __init__(self, site):
         self.site = site
-        super().__init__(site.folder, [chr(ord("a") + number) for number in range(site.setup.nodes)], settings=DEFAULT_TIMERS)
+        super().__init__(site.folder, [chr(ord("a") + number) for number in range(site.setup.nodes)], copies=site.setup.copies,
+                         settings=DEFAULT_TIMERS)
 
     def where(self, name):
         return {**super().where(name), **self.site.process()}

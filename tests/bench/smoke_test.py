@@ -295,6 +295,11 @@ class ScriptsTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"2 nodes +[1-9].* us of CPU.* gain")
 
+    def test_the_roles_need_a_node_without_a_copy(self):
+        done = self.script("roles.py", "--skeinmqd", os.environ["SKEINMQD"], "--nodes", "3")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("has to exceed --copies", done.stderr)
+
     def test_the_wide_benchmark_prints_a_ratio_for_each_case(self):
         cases = ["a job; streams", "access rules for users", "online/+; deleted", "replayed", "waiting callers", "offline clients"]
         done = self.script("wide.py", "--scale", "0.01", "--rounds", "1", *(f"--only={case}" for case in cases))

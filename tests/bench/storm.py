@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 """What a fleet that connects costs one, three and nine nodes, and mosquitto. Needs etcd, two cores and 10,000 file descriptors.
 
-    tests/bench/storm.py --skeinmqd PROGRAM [--baseline PROGRAM] [--counter LIBRARY] [--loads LOAD...] [--nodes 1 3 9] [--rounds 3]
+    tests/bench/storm.py --skeinmqd PROGRAM [--baseline PROGRAM] [--counter LIBRARY] [--loads LOAD...] [--nodes 1 3 9] [--copies 3]
 
 Loads (device_load.py says what a device does):
 
     stay     3,000 devices connect at once, and stay
-    tls      the same with TLS 1.3. A connected client sends PINGREQs meanwhile
+    tls      the same with TLS 1.3 and the group P-256. A connected client sends PINGREQs meanwhile
     visit    3,000 devices, 500 at once, which disconnect again
-    wake     100 devices a second, which also send a reading to a back end, and disconnect
+    report   the same, and each also sends a reading to a back end
+    wake     the same at 100 devices a second
 
 A figure is the sum of all nodes for one device, without what idle nodes spend, and the median of the rounds. The *gain* of a cluster is its
 number of nodes times one node's CPU, divided by the cluster's CPU. With --baseline, that one node is the baseline's. --counter names
@@ -37,9 +38,11 @@ import storm_sites
 from arguments import count
 from device_load import READINGS, Fleet, Habit
 from nodes import Client, wire
+from setups import DEFAULT_COPIES
 from storm_sites import Site
 
 SETTLE_SECONDS = 1.2  # the nodes finish what no client waits for
+TLS_GROUP = "prime256v1"  # as in tls.py: the system may prefer P-384, which costs several times as much
 NAMES = (f"device-{number:08}" for number in itertools.count())
 
 Figures = dict[str, float]
@@ -55,18 +58,18 @@ class Load(NamedTuple):
 
 
 LOADS = {"stay": Load(3_000, 3_000), "tls": Load(3_000, 3_000, tls=True), "visit": Load(3_000, 500, leaves=True),
-         "wake": Load(300, 500, pause=0.01, leaves=True, reads=True)}
+         "report": Load(3_000, 500, leaves=True, reads=True), "wake": Load(300, 500, pause=0.01, leaves=True, reads=True)}
 
 
 @contextlib.contextmanager
-def back_end(site: Site) -> Iterator[None]:
+def back_end(port: int, client_id: str = "back-end") -> Iterator[None]:
     """It acknowledges each reading at once."""
     def read() -> None:
         with contextlib.suppress(OSError, AssertionError, ValueError):
             while True:
                 client.take()
 
-    client = Client(("127.0.0.1", site.ports[0]), 4).handshake("back-end", clean=False)
+    client = Client(("127.0.0.1", port), 4).handshake(client_id, clean=False)
     client.subscribe(READINGS, qos=1)
     threading.Thread(target=read, daemon=True).start()
     yield
@@ -102,8 +105,15 @@ def idle_rates(site: Site) -> Figures:
     return {name: total - before[name] for name, total in site.spent().items()}
 
 
+def tls_context(site: Site) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=site.ca_file)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    context.set_ecdh_curve(TLS_GROUP)
+    return context
+
+
 def play_round(site: Site, load: Load, durable: bool, idle: Figures) -> Figures:
-    habit = Habit(durable, load.leaves, load.reads, ssl.create_default_context(cafile=site.ca_file) if load.tls else None)
+    habit = Habit(durable, load.leaves, load.reads, tls_context(site) if load.tls else None)
     figures: Figures = {}
     with Fleet(site.tls_ports if load.tls else site.ports) as fleet:
         devices = fleet.make(NAMES, load.devices, habit)
@@ -120,7 +130,7 @@ def play_round(site: Site, load: Load, durable: bool, idle: Figures) -> Figures:
 
 
 def measure(site: Site, options: argparse.Namespace) -> Iterator[tuple[str, Figures]]:
-    with back_end(site):
+    with back_end(site.ports[0]):
         play_round(site, Load(500, 500, leaves=True), True, idle_rates(site))  # warms up
         idle = idle_rates(site)
         for name, sessions in itertools.product(options.loads, options.sessions):
@@ -138,6 +148,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--loads", nargs="+", choices=list(LOADS), default=list(LOADS))
     parser.add_argument("--sessions", nargs="+", choices=["clean", "durable"], default=["clean", "durable"])
     parser.add_argument("--nodes", nargs="+", type=count, default=[1, 3, 9])
+    parser.add_argument("--copies", type=count, default=DEFAULT_COPIES)
     parser.add_argument("--rounds", type=count, default=3)
     return parser.parse_args()
 
@@ -148,7 +159,7 @@ def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     os.sched_setaffinity(0, {storm_sites.GENERATOR_CORE})
     builds = {"baseline": options.baseline, "this build": options.skeinmqd}
-    sites = [(label, nodes, functools.partial(storm_sites.skeinmq, program, nodes, options.counter))
+    sites = [(label, nodes, functools.partial(storm_sites.skeinmq, program, nodes, options.copies, options.counter))
              for nodes in sorted(options.nodes) for label, program in builds.items() if program]
     if options.mosquitto:
         sites.append(("mosquitto", 1, functools.partial(storm_sites.mosquitto, options.mosquitto)))

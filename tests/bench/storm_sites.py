@@ -74,9 +74,9 @@ class Launcher:
 
 
 class PinnedCluster(EtcdCluster):
-    def __init__(self, folder: pathlib.Path, nodes: int, launcher: Launcher):
+    def __init__(self, folder: pathlib.Path, nodes: int, copies: int, launcher: Launcher):
         self.launcher = launcher
-        super().__init__(folder, [f"n{number}" for number in range(nodes)], settings={**SETTINGS, **DEFAULT_TIMERS})
+        super().__init__(folder, [f"n{number}" for number in range(nodes)], copies=copies, settings={**SETTINGS, **DEFAULT_TIMERS})
 
     def start(self, name: str, node_id: str | None = None, shards: int = 1, **settings: object) -> None:
         self.arguments = self.launcher.tls_listener()
@@ -88,8 +88,8 @@ class PinnedCluster(EtcdCluster):
 
 
 @contextlib.contextmanager
-def skeinmq(program: str, nodes: int, counter: str | None = None) -> Iterator[Site]:
-    """A cluster has etcd and two copies. `counter` is the library of call_counts.cc."""
+def skeinmq(program: str, nodes: int, copies: int, counter: str | None = None) -> Iterator[Site]:
+    """A cluster has etcd. `counter` is the library of call_counts.cc."""
     with tempfile.TemporaryDirectory(prefix="skeinmq-storm-", dir=DATA) as name, contextlib.ExitStack() as stack:
         launcher = Launcher(folder := pathlib.Path(name), program, counter)
         site = launcher.site
@@ -97,7 +97,7 @@ def skeinmq(program: str, nodes: int, counter: str | None = None) -> Iterator[Si
             running = [Broker.start(1, SETTINGS, launcher.tls_listener(), data_dir=folder / "n0", **launcher.where())]
             stack.callback(running[0].discard)
         else:
-            site.cluster = stack.enter_context(stopping(PinnedCluster(folder, nodes, launcher)))
+            site.cluster = stack.enter_context(stopping(PinnedCluster(folder, nodes, copies, launcher)))
             running = list(site.cluster.nodes.values())
         site.ports, site.pids = [node.port for node in running], [node.pid for node in running]
         yield site
