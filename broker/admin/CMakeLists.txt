@@ -1,7 +1,8 @@
 skein_library(admin UNIT admin
   COLD_SOURCES
     answers.cc api.cc nodes.cc router.cc
-    clients/clients.cc clients/events.cc clients/evidence.cc clients/last_seen.cc clients/problems.cc clients/subscriptions.cc
+    clients/clients.cc clients/events.cc clients/evidence.cc clients/last_seen.cc clients/outcomes.cc
+    clients/problems.cc clients/subscriptions.cc
     cluster/cluster_status.cc cluster/cluster_survey.cc cluster/copies.cc cluster/differences.cc cluster/membership.cc cluster/node.cc
     cluster/node_status.cc cluster/placement.cc cluster/rebalance_plan.cc cluster/rebalancer.cc cluster/settling.cc cluster/slow_disks.cc
     connectors/connectors.cc connectors/sql_trials.cc
@@ -14,6 +15,7 @@ skein_library(admin UNIT admin
     sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc
     stored/dead_letters.cc stored/message_walk.cc stored/pending.cc stored/retained.cc
     stored/series_builder.cc stored/session_queues.cc stored/session_source.cc stored/streams.cc
+    tenants/cursor_seal.cc tenants/tenant_answers.cc tenants/tenant_gateway.cc tenants/tenant_routes.cc
     tenants/tenant_tokens.cc tenants/tenants.cc
     traces/explain.cc traces/traces.cc
     users/rotations.cc users/user_batch.cc users/user_import.cc users/user_values.cc users/user_writer.cc users/users.cc

@@ -57,6 +57,7 @@ Api::Api(ApiOptions options)
   AddRuleRoutes(options_, &router_);
   AddCopyRoutes(options_, &router_);
   AddMessageRoutes(options_, &router_);
+  AddOutcomeRoutes(options_, &router_);
   AddProblemRoutes(options_, &router_);
   AddSettingsRoutes(options_, &router_);
   AddBackupRoutes(options_, &router_);
@@ -66,6 +67,7 @@ Api::Api(ApiOptions options)
   AddDefinitionRoutes(users_, &router_);
   AddTenantRoutes(users_, &router_);
   AddUserRoutes(users_, &router_);
+  tenant_gateway_.AddRoutes(&router_);
 }
 
 std::string Api::OpenApiDocument() {
@@ -116,6 +118,8 @@ Response Api::Serve(const Request& request, const Router::Found& found,
   named.who = caller.who;
   named.tenant = caller.tenant;
   named.below_admin = caller.role < Role::kAdmin;
+  if (!caller.tenant.empty() && found.route->role != Role::kOpen)
+    return tenant_gateway_.Serve(*found.route, std::move(named), found.values);
   return found.route->handle(named, found.values);
 }
 
@@ -161,7 +165,8 @@ Response Api::Admit(const Request& request, const Route& route, Caller* who) con
   if (caller->MayAsk(route)) return {};
   if (!caller->tenant.empty())
     return Fail(403,
-                absl::StrCat("'", caller->who, "' may only manage single users of its tenant"));
+                absl::StrCat("'", caller->who,
+                             "' may only manage its tenant's users, and read its tenant's data"));
   if (caller->role == Role::kOpen)
     return Fail(403, absl::StrCat("'", caller->who, "' may only manage users and roles"));
   return Fail(403, absl::StrCat("the role ", std::string(NameOf(route.role)), " is needed; '",

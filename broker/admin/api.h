@@ -18,6 +18,7 @@
 #include "broker/admin/peers.h"
 #include "broker/admin/router.h"
 #include "broker/admin/sign_in/gate.h"
+#include "broker/admin/tenants/tenant_gateway.h"
 #include "broker/admin/users/user_writer.h"
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
@@ -76,6 +77,8 @@ struct ApiOptions {
   // See config::WarningsOfRemains().
   std::function<std::vector<std::string>(const std::string& tenant)> remains_of_tenant = {};
   StoredMessages* stored = nullptr;
+  // Messages that have failed each check on this node, since it started.
+  std::function<ops::Map<uint64_t>()> check_failures = {};
 };
 
 // The requests about built-in users also share these. Without `users`, each of them answers 409.
@@ -90,6 +93,7 @@ void AddClientRoutes(const ApiOptions& api, Router* router);
 void AddConnectorRoutes(const ApiOptions& api, Router* router);
 void AddCopyRoutes(const ApiOptions& api, Router* router);
 void AddMessageRoutes(const ApiOptions& api, Router* router);
+void AddOutcomeRoutes(const ApiOptions& api, Router* router);
 void AddProblemRoutes(const ApiOptions& api, Router* router);
 void AddQueueRoutes(const ApiOptions& api, Router* router);
 void AddRuleRoutes(const ApiOptions& api, Router* router);
@@ -133,6 +137,7 @@ class Api {
   const ApiOptions options_;
   Gate gate_;
   UserApi users_;
+  TenantGateway tenant_gateway_{&options_};
   Router router_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/api.h"
+#include "broker/admin/tenants/tenant_routes.h"
 #include "broker/base/typed_text.h"
 #include "broker/net/http_head.h"
 
@@ -51,8 +52,8 @@ void Router::AddRoute(const ops::Signature& operation, const Handler* handler) {
   }
   routes_.push_back({std::string(endpoint.method), std::string(endpoint.path), endpoint.role,
                      std::move(query), std::move(handle), endpoint.at_once, endpoint.for_users,
-                     endpoint.for_tenants, endpoint.writes_catalog, endpoint.between_nodes,
-                     operation});
+                     TenantRouteOf(endpoint) != nullptr, endpoint.writes_catalog,
+                     endpoint.between_nodes, operation});
 }
 
 Router::Found Router::Find(std::string_view method, std::string_view path, bool from_node) const {

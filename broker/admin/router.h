@@ -30,7 +30,7 @@ struct Route {
   std::function<Response(const Request&, const Values&)> handle;
   bool at_once = false;    // waits for nothing and needs no body: answered on the listener's thread
   bool for_users = false;  // a token with `users: true` may ask, whatever its role
-  bool for_tenants = false;     // a tenant's token may ask; the handler keeps to Request::tenant
+  bool for_tenants = false;     // a tenant's token may ask, through the TenantGateway
   bool writes_catalog = false;  // it waits for its caller's turn, see RequestTurns
   bool between_nodes = false;
   std::optional<ops::Signature> operation = {};

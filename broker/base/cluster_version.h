@@ -22,6 +22,8 @@ inline constexpr uint32_t kNewestClusterVersion = 6;
 inline constexpr uint32_t kQueuePoliciesVersion = 6;
 // Messages may have an mqtt::Identity.
 inline constexpr uint32_t kIdentitiesVersion = 6;
+// A built-in user may be tied to a certificate.
+inline constexpr uint32_t kCertificateTiesVersion = 6;
 // A stream's reader is stored with a list of sources.
 inline constexpr uint32_t kStreamSourcesVersion = 6;
 
@@ -35,6 +37,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kQueuePoliciesVersion, "`order` in stored queues"},
     VersionedFeature{kQueuePoliciesVersion, "`when_full` in stored connectors"},
     VersionedFeature{kIdentitiesVersion, "message ids that a stream's replay keeps"},
+    VersionedFeature{kCertificateTiesVersion, "users that are tied to a certificate"},
     VersionedFeature{kStreamSourcesVersion, "readers that several streams serve"},
 };
 

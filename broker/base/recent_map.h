@@ -63,6 +63,12 @@ class RecentMap {
     });
   }
 
+  // Calls visit(key, value) for each entry, the oldest first.
+  void ForEach(auto visit) const {
+    for (const Entry& entry : entries_)
+      visit(entry.key, entry.value);
+  }
+
   void Clear() {
     index_.clear();
     entries_.clear();
@@ -80,6 +86,9 @@ class RecentMap {
   }
 
   size_t size() const { return entries_.size(); }
+  bool full() const { return entries_.size() == maximum_; }
+  // Needs size() > 0.
+  const Value& oldest() const { return entries_.front().value; }
 
  private:
   struct Entry {

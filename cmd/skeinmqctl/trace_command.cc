@@ -93,6 +93,8 @@ void PrintExplanation(const ops::Explanation& answer, std::ostream& out, std::os
   out << "topic      " << CellOf(answer.topic) << "\n";
   PrintPermission("publisher  ", answer.publisher, out);
   PrintPermission("subscriber ", answer.subscriber, out);
+  if (answer.banned_address)
+    out << "banned     its last address, by the ban of " << CellOf(*answer.banned_address) << "\n";
   PrintClientProblems(answer.problems, out);
   for (const std::string& node : answer.silent_nodes)
     err << "node " << std::quoted(node) << " has not answered: its receivers are missing here\n";

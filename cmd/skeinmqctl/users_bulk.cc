@@ -34,6 +34,10 @@ std::string CommonPrefix(std::string_view a, std::string_view b) {
   return {a.begin(), std::ranges::mismatch(a, b).in1};
 }
 
+bool IsForbidden(const absl::StatusOr<HttpAnswer>& answer) {
+  return answer.ok() && answer->status == 403;
+}
+
 // Asks a node for the facts of users::Preview. A method that returns false has set its `code`.
 class Previewer {
  public:
@@ -62,6 +66,13 @@ class Previewer {
   }
 
   bool FindRoles() {
+    // A tenant's token cannot read roles. The node refuses a missing one when it is written.
+    if (node_.tenant && IsForbidden(node_.Try<ops::ListRoles>())) {
+      for (const auto& [name, line] : import_.named_roles()) {
+        if (!import_.roles().contains(name)) preview_.roles[name] = {};
+      }
+      return true;
+    }
     return ForEachRow<ops::ListRoles>({}, &ops::Roles::roles, [&](const ops::UserRole& role) {
       const auto own = import_.roles().find(role.name);
       const bool differs =
@@ -74,8 +85,7 @@ class Previewer {
   bool FindTenants() {
     if (!preview_.has_tenants && import_.named_tenants().empty()) return true;
     // A token with `users: true` alone may neither list nor create tenants.
-    const auto probe = node_.Try<ops::ListTenants>({{{.limit = 1}}});
-    if (probe.ok() && probe->status == 403) return true;
+    if (IsForbidden(node_.Try<ops::ListTenants>({{{.limit = 1}}}))) return true;
     preview_.creates_tenants = true;
     preview_.tenants.emplace();
     return ForEachRow<ops::ListTenants>({}, &ops::Tenants::tenants, [&](const ops::Tenant& tenant) {
@@ -439,6 +449,13 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
       "--no-password",
       [settings] { settings->passwords = users::ImportSettings::Passwords::kNone; },
       "Rows may have no password: those users log in by certificate");
+  importer->add_flag_callback(
+      "--tie-certificate",
+      [settings] {
+        settings->tie_certificate = true;
+        settings->passwords = users::ImportSettings::Passwords::kNone;
+      },
+      "The certificate with a user's name finds it on any listener; implies --no-password");
   importer->add_flag("--dry-run", bulk->dry_run, "Check everything, and write nothing");
   AddOption(importer, "--try", "USER", &bulk->try_user,
             "First try this user's login; the password is read from standard input");

@@ -155,6 +155,8 @@ CLI::Option* AddUserFlags(CLI::App* command, UserOptions* user) {
   AddRuleFlags(command, &user->rules);
   AddOption(command, kClientFlag, "ID", &user->client_id,
             "Its client id, which no other user may use; '': any");
+  AddOption(command, "--certificate", "NAME", &user->certificate,
+            "The name in its only certificate, on any listener; '': the user's own name");
   command->add_option("--note", user->note, "For people");
   command->add_flag_function(
       "--superuser,!--no-superuser", [user](int64_t count) { user->superuser = count > 0; },
@@ -233,6 +235,7 @@ std::optional<ops::UserFields> FieldsOfUser(AskedNode& node, const UserOptions& 
   ops::UserFields fields{.superuser = user.superuser, .disabled = user.disabled};
   if (!user.roles.empty() || user.no_roles) fields.roles = user.roles;
   if (user.client_id) fields.client_id.emplace(*user.client_id);
+  if (user.certificate) fields.certificate.emplace(*user.certificate);
   if (user.note) fields.note.emplace(*user.note);
   if (user.no_password) fields.password_hashes.emplace();
   if (!AddRules(node, user.rules, &fields)) return std::nullopt;

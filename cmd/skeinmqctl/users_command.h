@@ -32,6 +32,7 @@ struct UserOptions {
   bool no_roles = false;
   RuleOptions rules;
   std::optional<std::string> client_id;
+  std::optional<std::string> certificate;
   std::optional<std::string> note;
   std::optional<bool> superuser;
   std::optional<bool> disabled;

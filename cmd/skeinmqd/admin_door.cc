@@ -60,6 +60,13 @@ absl::StatusOr<std::shared_ptr<const net::TlsContext>> TlsOf(const config::Confi
       absl::StrCat("admin.tls: ", std::string(loaded.status().message())));
 }
 
+ops::Map<uint64_t> CountCheckFailures(const absl::StatusOr<shard::Broker*>& broker) {
+  ops::Map<uint64_t> counts;
+  for (const rules::Check& check : broker.ok() ? (*broker)->checks() : rules::Checks())
+    counts[check.name] = check.failures->load();
+  return counts;
+}
+
 }  // namespace
 
 absl::Status CheckAdminFiles(const config::Config& config) {
@@ -121,7 +128,8 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
             [this](const std::string& tenant) {
               return config::WarningsOfRemains(*merged_.Get(), tenant);
             },
-            &stored_}),
+            &stored_,
+            [this] { return CountCheckFailures(node_.broker()); }}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         const std::shared_ptr<const admin::Oidc> oidc = api_.gate().oidc();

@@ -178,9 +178,9 @@ def test_a_tenants_token_manages_its_users_and_nothing_else(tmp_path):
         assert api(node, "/api/v1/users/ann", "PATCH", {"client_id": "$tenant/zeta:c"}, token)["client_id"] == "$tenant/acme:$tenant/zeta:c"
         listed = api(node, "/api/v1/users", token=token, tenant="zeta")
         assert ([user["name"] for user in listed["users"]], listed["total"]) == (["acme:ann"], 1)
-        for path, item in DOCUMENT["paths"].items():
-            if path.startswith("/api/") and path not in ("/api/v1/users", "/api/v1/whoami"):
+        for path, item in DOCUMENT["paths"].items():  # test_tenant_view.py walks the other routes
+            if path.startswith("/api/v1/users/"):
                 for method, name in ((method.upper(), name) for method in item for name in ("zeta:ann", "backend")):
                     status = ask(node, path.replace("{name}", name), method, None if method in ("GET", "DELETE") else "{}", token)[0]
-                    assert status == (404 if path.startswith("/api/v1/users/") else 403), (method, path)
+                    assert status == 404, (method, path)
         api(node, "/api/v1/users/acme:ann", "DELETE", None, token)

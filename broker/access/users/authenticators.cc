@@ -29,6 +29,7 @@ class CatalogLogin : public auth::Authenticator, public std::enable_shared_from_
     std::string address = {};
     std::string client_id = {};  // the id that the certificate requires; empty: any
     auth::Waiter waiter = {};
+    std::string tenant = {};  // of the listener, with a certificate
   };
 
   Decision DecideWhenCurrent(Attempt attempt, const Done& done) {
@@ -128,21 +129,29 @@ class RegisteredLogin final : public CatalogLogin {
     Decision shown = certificates_->Begin(request, done, exchange);
     if (shown.kind != Decision::Kind::kAllow) return shown;
     Attempt attempt{tenants::WholeUserName(request.tenant, shown.grant.user_name)};
+    attempt.tenant = request.tenant;
     attempt.client_id = std::move(shown.grant.client_id);
     return DecideWhenCurrent(std::move(attempt), done);
   }
 
  private:
   Decision Decide(const Attempt& attempt, const Done&) override {
-    const std::optional<Directory::Found> found = directory_.Find(attempt.name);
+    const std::optional<Directory::Found> found = directory_.FindByCertificate(
+        attempt.tenant, tenants::OwnUserName(attempt.tenant, attempt.name));
     if (!found.has_value()) {
       return Decision::Deny(
           ReasonCode::kNotAuthorized,
           "the PSK identity or the name in the client certificate is not that of a built-in user");
     }
-    if (found->user.disabled)
-      return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);
-    auth::Grant grant = directory_.GrantFor(*found);
+    Decision decision = Admit(*found, attempt);
+    decision.grant.tenant = found->user.tenant;  // so a refusal is among its tenant's events
+    return decision;
+  }
+
+  Decision Admit(const Directory::Found& found, const Attempt& attempt) {
+    if (found.user.disabled) return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);
+    auth::Grant grant = directory_.GrantFor(found);
+    grant.account.password = DigestOfCertificate(found.user);
     const std::string required = tenants::WholeClientId(grant.tenant, attempt.client_id);
     if (grant.client_id.empty()) grant.client_id = required;
     if (!required.empty() && grant.client_id != required) {

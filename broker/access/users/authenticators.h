@@ -26,8 +26,8 @@ std::shared_ptr<auth::Authenticator> MakePasswordLogin(Directory* directory,
                                                        const LoginOptions& options,
                                                        const auth::PasswordCheck& check);
 
-// Accepts a login only if `certificates` allows it synchronously, with the name of an enabled
-// built-in user.
+// Accepts a login only if `certificates` allows it synchronously, and
+// Directory::FindByCertificate() finds an enabled user.
 std::shared_ptr<auth::Authenticator> MakeRegisteredLogin(
     Directory* directory, const LoginOptions& options,
     std::shared_ptr<auth::Authenticator> certificates);

@@ -20,7 +20,8 @@ const char* WhyRevoked(const User& user, std::string_view client_id, uint64_t pa
   if (user.disabled) return auth::kUserDisabled;
   if (!user.client_id.empty() && user.client_id != client_id)
     return "the user is tied to another client id";
-  if (password != 0 && !HasPassword(user, password)) return auth::kOtherPassword;
+  if (password != 0 && !HasPassword(user, password) && password != DigestOfCertificate(user))
+    return auth::kOtherPassword;
   return nullptr;
 }
 
@@ -31,9 +32,13 @@ uint64_t DigestOf(const auth::PasswordHash& hash) {
   return StableHash(bytes) | 1;
 }
 
+uint64_t DigestOfCertificate(const User& user) {
+  return user.certificate.empty() ? 0 : StableHash(user.certificate) | 1;
+}
+
 Directory::Directory(catalog::Catalog* catalog, UserLimits limits)
     : catalog_(*catalog), limits_(limits) {
-  catalog_.AddKind(EntryKind::kUser, UserValidator(&limits_, &ties_, &tenants_));
+  catalog_.AddKind(EntryKind::kUser, UserValidator(&limits_, &ties_, &certificates_, &tenants_));
   catalog_.AddKind(EntryKind::kRole, RoleValidator(&limits_, &census_));
   catalog_.Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }
@@ -59,6 +64,7 @@ size_t Directory::BucketOf(std::string_view name) {
 void Directory::OnUpdate(const catalog::Update& update) {
   census_.OnUpdate(update);
   ties_.OnUpdate(update);
+  certificates_.OnUpdate(update);
   if (update.replaced) unreviewed_ = true;
   const uint64_t next = updates_.load() + 1;
   bool concerns_clients = update.replaced;
@@ -123,6 +129,15 @@ std::optional<Directory::Found> Directory::Find(std::string_view name) const {
   return Found{*std::move(user), account, std::move(table)};
 }
 
+// A tenant chooses its users' names, so they never decide which tenant a certificate has.
+std::optional<Directory::Found> Directory::FindByCertificate(std::string_view tenant,
+                                                             std::string_view name) const {
+  const std::string tied = certificates_.OtherUser(catalog_.table(), {}, name);
+  const bool fits = !tied.empty() && (tenant.empty() || tenants::TenantOfUser(tied) == tenant);
+  std::optional<Found> found = Find(fits ? tied : tenants::WholeUserName(tenant, name));
+  return found && found->user.certificate == (fits ? name : "") ? found : std::nullopt;
+}
+
 auth::Rights Directory::RightsOf(const Found& found) {
   const User& user = found.user;
   return {.superuser = user.superuser,
@@ -173,7 +188,7 @@ bool Directory::IsReserved(std::string_view client_id, std::string_view user_nam
   const catalog::Table table = catalog_.table();
   return table.count(EntryKind::kUser) > 0 &&
          !ties_.OtherUser(table, user_name, client_id).empty() &&
-         !IsTied(table, user_name, client_id);
+         !ties_.IsTied(table, user_name, client_id);
 }
 
 auth::Standing Directory::ReadStanding(std::string_view name, std::string_view client_id,

@@ -36,6 +36,8 @@ namespace skein::users {
 
 // Names a stored hash, the same on all nodes. Never 0.
 uint64_t DigestOf(const auth::PasswordHash& hash);
+// The same for User::certificate, which a login names in the place of a password. 0: there is none.
+uint64_t DigestOfCertificate(const User& user);
 
 class Directory final : public auth::Authenticator {
  public:
@@ -77,6 +79,8 @@ class Directory final : public auth::Authenticator {
     catalog::Table table;
   };
   std::optional<Found> Find(std::string_view name) const;
+  // Returns the user of the certificate or key with this name. `tenant` is the listener's.
+  std::optional<Found> FindByCertificate(std::string_view tenant, std::string_view name) const;
   // What a login of that user gets.
   auth::Grant GrantFor(const Found& found);
   // Returns a hash to check when `name` is unknown or has no password, so that the refusal takes as
@@ -113,7 +117,8 @@ class Directory final : public auth::Authenticator {
   Guarded<UserLimits> limits_;
   tenants::Registry tenants_{&catalog_};  // hears of an update before OnUpdate() does
   Census census_;
-  Ties ties_;
+  Ties ties_{TiedIdOf};
+  Ties certificates_{TiedCertificateOf};
   RotationLogins rotation_logins_;
   CompiledRules compiled_;
   std::atomic<bool> unreviewed_{false};

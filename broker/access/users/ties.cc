@@ -3,31 +3,27 @@
 #include <algorithm>
 #include <optional>
 
-#include "broker/access/users/user.h"
 #include "broker/base/absl_view.h"
 
 namespace skein::users {
-namespace {
 
-// Returns the client id to index, or an empty string if the user is not tied or is tied to its own
-// name.
-std::string_view IndexedIdOf(const std::optional<catalog::Entry>& entry) {
-  const std::string_view id = entry ? TiedIdOf(entry->value) : "";
-  return entry && id != entry->key ? id : "";
+// Returns an empty string if the user is not tied, or is tied to its own name.
+std::string_view Ties::IndexedTieOf(const std::optional<catalog::Entry>& entry) const {
+  const std::string_view tie = entry ? tie_of_(entry->value) : "";
+  return entry && tie != entry->key ? tie : "";
 }
 
-}  // namespace
-
-bool IsTied(const catalog::Table& table, std::string_view user_name, std::string_view client_id) {
+bool Ties::IsTied(const catalog::Table& table, std::string_view user_name,
+                  std::string_view tie) const {
   const std::optional<catalog::Entry> entry = table.Find(EntryKind::kUser, user_name);
-  return entry && !client_id.empty() && TiedIdOf(entry->value) == client_id;
+  return entry && !tie.empty() && tie_of_(entry->value) == tie;
 }
 
 void Ties::OnUpdate(const catalog::Update& update) {
   if (update.replaced) {
     UsersById all;
     update.after.Scan(EntryKind::kUser, {}, {}, [&](const catalog::Entry& entry) {
-      if (const std::string_view id = IndexedIdOf(entry); !id.empty())
+      if (const std::string_view id = IndexedTieOf(entry); !id.empty())
         all[AsAbsl(id)].emplace_back(entry.key);
       return true;
     });
@@ -37,8 +33,8 @@ void Ties::OnUpdate(const catalog::Update& update) {
   // An update may name a user twice.
   for (const catalog::Write& write : update.writes) {
     if (write.kind != EntryKind::kUser) continue;
-    const std::string_view old_id = IndexedIdOf(update.before.Find(write.kind, write.key));
-    const std::string_view new_id = IndexedIdOf(update.after.Find(write.kind, write.key));
+    const std::string_view old_id = IndexedTieOf(update.before.Find(write.kind, write.key));
+    const std::string_view new_id = IndexedTieOf(update.after.Find(write.kind, write.key));
     if (old_id == new_id) continue;
     const MutexLock lock(mutex_);
     if (const auto found = users_.find(AsAbsl(old_id)); found != users_.end()) {
@@ -53,13 +49,13 @@ void Ties::OnUpdate(const catalog::Update& update) {
 }
 
 std::string Ties::OtherUser(const catalog::Table& table, std::string_view user_name,
-                            std::string_view client_id) const {
-  if (client_id != user_name && IsTied(table, client_id, client_id)) return std::string(client_id);
+                            std::string_view tie) const {
+  if (tie != user_name && IsTied(table, tie, tie)) return std::string(tie);
   const MutexLock lock(mutex_);
-  const auto found = users_.find(AsAbsl(client_id));
+  const auto found = users_.find(AsAbsl(tie));
   if (found == users_.end()) return {};
   for (const std::string& name : found->second) {
-    if (name != user_name && IsTied(table, name, client_id)) return name;
+    if (name != user_name && IsTied(table, name, tie)) return name;
   }
   return {};
 }

@@ -129,6 +129,10 @@ std::string_view TiedIdOf(std::string_view value) {
   return FieldOfUser(value, stored::User::kClientIdFieldNumber).value_or("");
 }
 
+std::string_view TiedCertificateOf(std::string_view value) {
+  return FieldOfUser(value, stored::User::kCertificateFieldNumber).value_or("");
+}
+
 std::string_view TenantOf(std::string_view value) {
   return FieldOfUser(value, stored::User::kTenantFieldNumber).value_or("");
 }
@@ -150,9 +154,9 @@ std::string FlawOfName(std::string_view name) {
   return auth::FlawOfText(name);
 }
 
-std::string SecondTieText(std::string_view client_id, std::string_view tied_user) {
-  return absl::StrCat("client_id: the user ", auth::Quoted(tied_user), " is tied to ",
-                      auth::Quoted(client_id), " already; give each user its own");
+std::string SecondTieText(std::string_view tie, std::string_view tied_user, const char* field) {
+  return absl::StrCat(field, ": the user ", auth::Quoted(tied_user), " is tied to ",
+                      auth::Quoted(tie), " already; give each user its own");
 }
 
 absl::Status Check(const User& user, bool new_rules) {
@@ -161,6 +165,7 @@ absl::Status Check(const User& user, bool new_rules) {
                         "; allowed: ", tenants::kPathAllowed);
   absl::Status status = CheckName("name", user.name);
   if (!user.client_id.empty()) status.Update(CheckName("client_id", user.client_id));
+  if (!user.certificate.empty()) status.Update(CheckName("certificate", user.certificate));
   status.Update(CheckNote(user.note));
   if (user.passwords.size() > kMaxPasswords)
     status.Update(InvalidField("password_hashes: a user has at most ", kMaxPasswords));
@@ -201,6 +206,7 @@ std::string Encode(const User& user) {
   out.set_disabled(user.disabled);
   out.set_note(user.note);
   out.set_tenant(user.tenant);
+  out.set_certificate(user.certificate);
   return out.SerializeAsString();
 }
 
@@ -227,6 +233,7 @@ std::optional<User> DecodeUser(std::string_view name, std::string_view value) {
   user.disabled = in.disabled();
   user.note = in.note();
   user.tenant = in.tenant();
+  user.certificate = in.certificate();
   return user;
 }
 

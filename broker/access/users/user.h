@@ -41,6 +41,9 @@ struct User {
   bool disabled = false;
   std::string note = {};
   std::string tenant = {};  // empty: none; else `name` and `client_id` have it, see AddTenant()
+  // The name in the user's only certificate; empty: the user's own name. It has no tenant's prefix
+  // and is unique in the cluster, so only an operator may set it.
+  std::string certificate = {};
 };
 
 struct Role {
@@ -54,8 +57,9 @@ std::string FlawOfName(std::string_view name);
 
 // Puts the user's tenant into its name and its client id, where it is not there yet.
 void AddTenant(User* user);
-// Why no further user can be tied to that client id.
-std::string SecondTieText(std::string_view client_id, std::string_view tied_user);
+// Why no further user can be tied to that client id or certificate.
+std::string SecondTieText(std::string_view tie, std::string_view tied_user,
+                          const char* field = "client_id");
 
 // Pass new_rules = false to skip the check of rules that are stored already, perhaps by a release
 // that checked less.
@@ -70,7 +74,16 @@ std::optional<User> DecodeUser(std::string_view name, std::string_view value);
 std::optional<Role> DecodeRole(std::string_view name, std::string_view value);
 // These read one field of a stored user without decoding the rest.
 std::string_view TiedIdOf(std::string_view value);
+std::string_view TiedCertificateOf(std::string_view value);
 std::string_view TenantOf(std::string_view value);
 bool HasOwnRules(std::string_view value);
+
+// The fields whose value only one user may have.
+struct TieField {
+  std::string_view (*of)(std::string_view value);
+  const char* name;
+};
+inline constexpr TieField kTieFields[] = {{TiedIdOf, "client_id"},
+                                          {TiedCertificateOf, "certificate"}};
 
 }  // namespace skein::users

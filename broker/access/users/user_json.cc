@@ -96,14 +96,15 @@ absl::Status ReadHashes(const std::vector<std::string>& texts, User* user) {
 
 absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> others,
                       User* user) {
-  std::vector<std::string_view> known = {"client_id", "roles", "rules",          "superuser",
-                                         "disabled",  "note",  "password_hashes"};
+  std::vector<std::string_view> known = {"client_id", "roles", "rules",           "superuser",
+                                         "disabled",  "note",  "password_hashes", "certificate"};
   if (std::ranges::count(others, "name") > 0) known.emplace_back("tenant");  // of a new user only
   known.insert(known.begin(), others);
   if (absl::Status status = CheckFields(json, known); !status.ok()) return status;
   FieldReader fields(json);
   fields.Read("name", &user->name);
   fields.Read("client_id", &user->client_id);
+  fields.Read("certificate", &user->certificate);
   fields.Read("tenant", &user->tenant);
   if (json.contains("tenant") && user->tenant.empty())
     fields.Update(absl::InvalidArgumentError(kEmptyTenant));

@@ -30,6 +30,18 @@ bool OnlyDisables(const catalog::Change& change, const std::optional<catalog::En
   return user.has_value() && user->disabled;
 }
 
+// A user without a tie has the certificate with its own name.
+absl::Status CheckNewCertificate(const User& user, const Ties& certificates,
+                                 const catalog::Table& after) {
+  std::string other = certificates.OtherUser(after, user.name, user.certificate);
+  const std::optional<catalog::Entry> namesake = after.Find(EntryKind::kUser, user.certificate);
+  if (other.empty() && namesake && TiedCertificateOf(namesake->value).empty())
+    other = namesake->key;
+  return other.empty()
+             ? absl::OkStatus()
+             : absl::AlreadyExistsError(SecondTieText(user.certificate, other, "certificate"));
+}
+
 bool FitsShare(int64_t own, int64_t more, uint64_t all, uint64_t limit) {
   if (more <= 0) return true;
   const uint64_t for_tenants = limit - limit / 10;
@@ -81,9 +93,10 @@ absl::Status CheckTenantShare(const catalog::Batch& batch, const catalog::Table&
 }
 
 catalog::Validator UserValidator(const Guarded<UserLimits>* limits, const Ties* ties,
-                                 const tenants::Registry* registry) {
-  return [limits, ties, registry](const catalog::Change& change, const catalog::Table& before,
-                                  const catalog::Table& after) {
+                                 const Ties* certificates, const tenants::Registry* registry) {
+  return [limits, ties, certificates, registry](const catalog::Change& change,
+                                                const catalog::Table& before,
+                                                const catalog::Table& after) {
     if (!change.value.has_value()) return absl::OkStatus();
     const std::optional<User> user = DecodeUser(change.key, *change.value);
     if (!user.has_value()) return absl::InvalidArgumentError("the user cannot be decoded");
@@ -94,9 +107,14 @@ catalog::Validator UserValidator(const Guarded<UserLimits>* limits, const Ties* 
       return absl::InvalidArgumentError(absl::StrCat("roles: there is no role ", auth::Quoted(role),
                                                      "; create it with `skeinmqctl roles set`"));
     }
-    if (!user->client_id.empty() && !IsTied(before, user->name, user->client_id)) {
+    if (!user->client_id.empty() && !ties->IsTied(before, user->name, user->client_id)) {
       const std::string other = ties->OtherUser(after, user->name, user->client_id);
       if (!other.empty()) return absl::AlreadyExistsError(SecondTieText(user->client_id, other));
+    }
+    if (!user->certificate.empty() &&
+        !certificates->IsTied(before, user->name, user->certificate)) {
+      if (absl::Status status = CheckNewCertificate(*user, *certificates, after); !status.ok())
+        return status;
     }
     const std::optional<catalog::Entry> old = before.Find(change.kind, change.key);
     if (OnlyDisables(change, old)) return absl::OkStatus();

@@ -44,7 +44,7 @@ absl::Status CheckTenantShare(const catalog::Batch& batch, const catalog::Table&
                               const UserLimits& limits);
 
 catalog::Validator UserValidator(const Guarded<UserLimits>* limits, const Ties* ties,
-                                 const tenants::Registry* registry);
+                                 const Ties* certificates, const tenants::Registry* registry);
 catalog::Validator RoleValidator(const Guarded<UserLimits>* limits, const Census* census);
 // Returns FAILED_PRECONDITION if the role cannot be erased, because so many users have it.
 absl::Status CheckRoleUnused(const std::string& role, int64_t users);

@@ -97,6 +97,28 @@ struct EventScan {
   std::vector<ops::Event> events = {};
 };
 
+struct OutcomeScan {
+  bool Step(const shard::ShardState& state) {
+    const shard::CommandLog& log = state.diagnostics.commands;
+    log.by_publish().ForEach([this](const shard::PublishKey& key, const auto& outcomes) {
+      if (key.id == publish_id && key.id_prefix.starts_with(id_prefix))
+        found.by_topic.emplace_back(key.topic, outcomes);
+    });
+    log.by_client().ForEach([this](const std::string& client_id, const auto& commands) {
+      for (const shard::CommandOutcome& command : commands) {
+        if (command.publish_id == publish_id && client_id.starts_with(id_prefix))
+          found.by_client.emplace_back(client_id, command);
+      }
+    });
+    found.forgotten_until = log.forgotten_until();
+    return true;
+  }
+
+  const std::string publish_id;
+  const std::string id_prefix;
+  RememberedOutcomes found = {};
+};
+
 }  // namespace
 
 absl::StatusOr<inspect::ClientList> AdminClients::List(const inspect::ClientQuery& query) {
@@ -172,6 +194,7 @@ absl::StatusOr<inspect::ClientIds> AdminClients::Suspects(const inspect::Suspect
   const inspect::ClientSearch search(query.search);
   for (const inspect::FillingQueue& queue : broker->filling_queues()) {
     if ((!query.kind || *query.kind == ProblemOf(queue)) &&
+        queue.client_id.starts_with(query.id_prefix) &&
         (search.MatchesName(queue.client_id) || search.MatchesName(queue.user_name)))
       lists.front().push_back(queue.client_id);
   }
@@ -196,6 +219,19 @@ absl::StatusOr<inspect::EvidenceByClient> AdminClients::EvidenceOn(
     incident.event.reason = queue.Describe(incident.at);
     incident.event.rule = queue.key;
     found->second.incidents.push_back(std::move(incident));
+  }
+  return all;
+}
+
+absl::StatusOr<RememberedOutcomes> AdminClients::OutcomesOf(const std::string& publish_id,
+                                                            const std::string& id_prefix) {
+  ASSIGN_OR_RETURN(const auto scans,
+                   ScanShards<OutcomeScan>(node_.broker(), OutcomeScan{publish_id, id_prefix}));
+  RememberedOutcomes all{.forgotten_until = started_at_};
+  for (const auto& scan : scans) {
+    std::ranges::move(scan->found.by_topic, std::back_inserter(all.by_topic));
+    std::ranges::move(scan->found.by_client, std::back_inserter(all.by_client));
+    all.forgotten_until = std::max(all.forgotten_until, scan->found.forgotten_until);
   }
   return all;
 }

@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "absl/time/clock.h"
 #include "broker/access/tenants/purged.h"
 #include "broker/admin/backend/broker_source.h"
 #include "broker/admin/clients/clients.h"
@@ -28,6 +29,8 @@ class AdminClients final : public Clients {
   absl::StatusOr<inspect::ClientIds> Suspects(const inspect::SuspectQuery& query) override;
   absl::StatusOr<inspect::EvidenceByClient> EvidenceOn(
       const inspect::ClientIds& client_ids) override;
+  absl::StatusOr<RememberedOutcomes> OutcomesOf(const std::string& publish_id,
+                                                const std::string& id_prefix) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
   absl::StatusOr<shard::SessionPurge::Result> EndSessions(
@@ -37,6 +40,7 @@ class AdminClients final : public Clients {
 
  private:
   BrokerSource& node_;
+  const TimeMs started_at_ = absl::ToUnixMillis(absl::Now());
 };
 
 }  // namespace skein::admin

@@ -62,7 +62,8 @@ absl::StatusOr<inspect::ClientQuery> ClientQueryOf(const ops::ListClients::Param
                              .listener = asked.listener,
                              .connected = asked.connected,
                              .order = ClientOrderOf(asked),
-                             .limit = asked.limit};
+                             .limit = asked.limit,
+                             .by_last_connection = asked.by_last_connection};
   if (asked.offline_for_seconds) query.offline_for = TimeMs{*asked.offline_for_seconds} * 1'000;
   if (asked.search) query.search.emplace(*asked.search);
   if (asked.address && !query.address.emplace(*asked.address).may_be_address())

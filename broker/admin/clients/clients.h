@@ -7,6 +7,8 @@
 
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -30,6 +32,13 @@ struct DepartedClient {
   session::LastSeen last_seen;
 };
 
+// What the shards' command logs have about one id.
+struct RememberedOutcomes {
+  std::vector<std::pair<std::string, shard::PublishOutcomes>> by_topic = {};
+  std::vector<std::pair<std::string, shard::CommandOutcome>> by_client = {};
+  TimeMs forgotten_until = 0;  // at least the node's start
+};
+
 class Clients {
  public:
   virtual ~Clients() = default;
@@ -46,6 +55,9 @@ class Clients {
   virtual absl::StatusOr<inspect::ClientIds> Suspects(const inspect::SuspectQuery& query) = 0;
   virtual absl::StatusOr<inspect::EvidenceByClient> EvidenceOn(
       const inspect::ClientIds& client_ids) = 0;
+  // id_prefix: of a tenant's clients; empty: of all.
+  virtual absl::StatusOr<RememberedOutcomes> OutcomesOf(const std::string& publish_id,
+                                                        const std::string& id_prefix) = 0;
   // NotFound: it is not connected, or its session is not here.
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.

@@ -16,7 +16,9 @@ ops::Nullable<std::string> NameOfDeniedAction(shard::DeniedAction action) {
 }
 
 ops::CommandResult ResultOfCommand(const shard::CommandOutcome& command) {
-  return {command.id, command.topic, command.outcome, ops::OrNull(command.reason), command.sent};
+  return {command.id,      command.topic,
+          command.outcome, ops::OrNull(command.reason),
+          command.sent,    ops::UnlessEmpty(command.publish_id)};
 }
 
 ops::Evidence::Incident WriteIncident(const shard::Incident& incident) {
@@ -84,7 +86,8 @@ inspect::Evidence ReadEvidence(const ops::Evidence& told) {
   }
   for (const ops::Evidence::Command& each : ops::ValueOrEmpty(told.commands)) {
     evidence.commands.push_back({each.id, each.topic, each.outcome, each.reason.value_or(""),
-                                 each.sent, each.received_at, each.time});
+                                 each.sent, each.received_at, each.time,
+                                 each.publish_id.value_or("")});
   }
   return evidence;
 }
@@ -127,12 +130,15 @@ ops::ClientProblems DiagnosisOf(const std::string& client_id, const inspect::Evi
   return client;
 }
 
+ops::CommandOutcome OutcomeOfCommand(const shard::CommandOutcome& command) {
+  return {ResultOfCommand(command), ops::TimeOrNull(command.received_at),
+          ops::TimeOrNull(command.time)};
+}
+
 std::vector<ops::CommandOutcome> CommandsOf(const inspect::Evidence& evidence) {
   std::vector<ops::CommandOutcome> commands;
-  for (const shard::CommandOutcome& each : evidence.commands) {
-    commands.push_back(
-        {ResultOfCommand(each), ops::TimeOrNull(each.received_at), ops::TimeOrNull(each.time)});
-  }
+  for (const shard::CommandOutcome& each : evidence.commands)
+    commands.push_back(OutcomeOfCommand(each));
   std::ranges::reverse(commands);
   return commands;
 }

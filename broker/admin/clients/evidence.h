@@ -32,6 +32,7 @@ inspect::EvidenceByClient EvidenceIn(const NodeAnswers<Part>& parts) {
 // Without a session, user and address are those of the client's first problem.
 ops::ClientProblems DiagnosisOf(const std::string& client_id, const inspect::Evidence& evidence);
 
+ops::CommandOutcome OutcomeOfCommand(const shard::CommandOutcome& command);
 // Newest first.
 std::vector<ops::CommandOutcome> CommandsOf(const inspect::Evidence& evidence);
 

@@ -29,7 +29,8 @@ Result<ExamineSuspects::Answer> ExamineOwnSuspects(const ApiOptions& api,
   inspect::SuspectQuery query{
       ParseEnum<shard::ProblemKind>(call.parameters.kind.value_or(""), shard::kProblemNames),
       call.parameters.search,
-      {call.body.hashes.begin(), call.body.hashes.end()}};
+      {call.body.hashes.begin(), call.body.hashes.end()},
+      call.parameters.tenant ? tenants::IdPrefixOf(*call.parameters.tenant) : ""};
   if (!query.hashes.empty()) query.kind = shard::ProblemKind::kDeadLetter;
   ASSIGN_OR_RETURN(answer.suspects, api.clients->Suspects(query));
   return answer;
@@ -87,9 +88,12 @@ void CutInTurns(std::vector<ops::ClientProblems>* clients, size_t limit) {
 Result<ops::Problems> ListProblems(const ApiOptions& api, const Call<ops::ListProblems>& call) {
   const ops::ListProblems::Parameters& asked = call.parameters;
   const std::string prefix = asked.tenant ? tenants::IdPrefixOf(*asked.tenant) : "";
-  // A node finds a tenant's clients by the prefix of their ids.
-  SuspectSearch search{
-      api, call.request.who, {asked.kind, asked.search.empty() ? prefix : asked.search}};
+  // The last release ignores `tenant` here, and finds a tenant's clients only by their prefix.
+  SuspectSearch search{api,
+                       call.request.who,
+                       {.kind = asked.kind,
+                        .search = asked.search.empty() ? prefix : asked.search,
+                        .tenant = asked.tenant}};
   search.Collect({});
   const size_t aliases = search.hashes.size();
   if (aliases > 0) search.Collect({.hashes = {search.hashes.begin(), search.hashes.end()}});

@@ -90,6 +90,7 @@ Result<ops::Caller> DescribeCaller(const Request& request, const Gate& gate, con
     if (!route.between_nodes && caller.MayAsk(route))
       answer.allowed.push_back(route.method + " " + route.path);
   }
+  answer.tenant = ops::UnlessEmpty(caller.tenant);
   return answer;
 }
 

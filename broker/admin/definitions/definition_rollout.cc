@@ -106,6 +106,7 @@ ops::ListDefinitions::Part ProgressOfNode(const ApiOptions& api) {
   // First, because a connector that is listed afterwards belongs to this revision or a later one.
   const definitions::Progress progress = api.definitions->progress();
   ops::ListDefinitions::Part part{progress.applied, progress.on_shards, progress.flaws};
+  if (api.check_failures) part.check_failures = api.check_failures();
   for (const connectors::Status& status : api.connectors->List()) {
     if (status.subscribed) part.subscribed.push_back(status.name);
   }

@@ -25,6 +25,7 @@
 #include "broker/server/definitions/document.h"
 #include "broker/server/definitions/keeper.h"
 #include "broker/server/definitions/merge.h"
+#include "broker/shard/inspect/diagnosis.h"
 
 namespace skein::admin {
 namespace {
@@ -63,6 +64,19 @@ ops::Definition StoredDefinitionOf(const Entry& entry, bool shadowed,
   return definition;
 }
 
+// Returns nothing unless each node that answers counts them. The last release does not.
+std::optional<uint64_t> SumOfCheckFailures(const std::string& name,
+                                           const PartsFor<ops::ListDefinitions>& nodes) {
+  uint64_t sum = 0;
+  for (const auto& each : nodes.answers) {
+    if (!each.value) continue;
+    const std::optional<ops::Map<uint64_t>>& counts = each.value->check_failures;
+    if (!counts) return std::nullopt;
+    if (counts->contains(name)) sum += counts->at(name);
+  }
+  return sum;
+}
+
 Result<ops::ListDefinitions::Part> TellOwnProgress(UserApi& api,
                                                    const Call<ops::ListDefinitions>& /*call*/) {
   RETURN_IF_ERROR(CheckHasDefinitions(api));
@@ -84,6 +98,9 @@ Result<ops::Definitions> ListDefinitions(UserApi& api, const Call<ops::ListDefin
   }
   for (const Entry& entry : definitions::EntriesOf(table))
     all.definitions.push_back(StoredDefinitionOf(entry, in_files.contains(entry.key()), nodes));
+  for (ops::Definition& each : all.definitions) {
+    if (each.kind == "checks") each.failures = SumOfCheckFailures(each.name, nodes);
+  }
   for (const connectors::Spec& target : files->targets) {
     all.targets.push_back(
         {target.name, std::string(connectors::kTypeNames.at(static_cast<size_t>(target.type)))});
@@ -121,11 +138,12 @@ absl::Status CheckBacklogs(const ApiOptions& api, const Steps& steps) {
     if (messages == 0) continue;
     if (step.entry().kind == "streams") {
       return absl::FailedPreconditionError(absl::StrCat(
-          step.entry().key(), " holds ", messages, " messages, ",
+          step.entry().key(), " holds ", inspect::Counted(messages, "message"), ", ",
           step.after ? "and would keep less" : "which would be lost", "; use --force"));
     }
     return absl::FailedPreconditionError(absl::StrCat(
-        step.entry().key(), " holds ", messages, " messages or dead letters, which would ",
+        step.entry().key(), " holds ", inspect::Counted(messages, "message"),
+        messages == 1 ? " or dead letter" : " or dead letters", ", which would ",
         step.after ? "follow the change" : "be lost", "; let them drain, or use --force"));
   }
   return absl::OkStatus();
@@ -145,9 +163,10 @@ void AuditSteps(const ApiOptions& api, const Request& request, const Steps& step
 
 using StepPlanner = std::function<absl::StatusOr<Steps>(const Entries& stored)>;
 
-// The same wish again changes nothing, but also waits for the nodes.
+// The same wish again changes nothing, but also waits for the nodes. base_revision: an If-Match for
+// all definitions.
 DefinitionResult CommitSteps(UserApi& api, const Request& request, const StepPlanner& planner,
-                             ops::Texts warnings = {}) {
+                             ops::Texts warnings = {}, const std::string& base_revision = {}) {
   if (!api.definitions->files()->admin_definitions)
     return Fail(403, "this node changes no definitions (admin.definitions)");
   FinishDeletions(api);
@@ -156,9 +175,11 @@ DefinitionResult CommitSteps(UserApi& api, const Request& request, const StepPla
   const auto stored =
       api.writer.Commit(request, [&](const catalog::Table& table, UserWriter::Plan* plan) {
         steps.clear();
+        revision = definitions::RevisionOfDefinitions(table);
+        if (!MatchesRevision(base_revision, revision))
+          return absl::AbortedError("If-Match: a definition has changed since; repeat the dry run");
         ASSIGN_OR_RETURN(steps, planner(definitions::EntriesOf(table)));
         definitions::AddSteps(steps, table, &plan->batch);
-        revision = definitions::RevisionOfDefinitions(table);
         return absl::OkStatus();
       });
   if (stored.status() == 503) AuditSteps(api, request, steps, stored.status());
@@ -224,7 +245,8 @@ ops::Texts TakeDocument(UserApi& api, definitions::Document document, definition
 DefinitionResult ShowChanges(UserApi& api, const definitions::Wish& wish, ops::Texts warnings) {
   if (!api.users->catalog().WaitFor(0))
     return Fail(503, "this node does not know that its definitions are current; try again");
-  Entries stored = definitions::EntriesOf(api.users->catalog().table());
+  const catalog::Table table = api.users->catalog().table();
+  Entries stored = definitions::EntriesOf(table);
   std::erase_if(stored, [](const Entry& entry) { return entry.deleted; });
   const auto steps = definitions::PlanSteps(*api.definitions->files(), stored, wish);
   if (absl::IsResourceExhausted(steps.status()))
@@ -233,7 +255,9 @@ DefinitionResult ShowChanges(UserApi& api, const definitions::Wish& wish, ops::T
   if (const absl::Status safe = wish.force ? absl::OkStatus() : CheckBacklogs(api, *steps);
       !safe.ok())
     warnings.emplace_back(safe.message());
-  return ops::DefinitionChanges{ChangesOfSteps(*steps), warnings};
+  return ops::DefinitionChanges{.changes = ChangesOfSteps(*steps),
+                                .warnings = warnings,
+                                .base_revision = definitions::RevisionOfDefinitions(table)};
 }
 
 absl::StatusOr<definitions::Document> ReadAllDocuments(const ApiOptions& api,
@@ -273,7 +297,7 @@ DefinitionResult ChangeDefinitions(UserApi& api, const Call<ops::ChangeDefinitio
   if (call.parameters.dry_run) return ShowChanges(api, wish, warnings);
   return CommitSteps(
       api, call.request, [&](const Entries& stored) { return PlanWish(api, stored, wish); },
-      warnings);
+      warnings, call.request.if_match);
 }
 
 // --- one definition ---

@@ -41,7 +41,7 @@ struct Request {
   std::string who;           // the operator as far as known, for the log
   int patience_ms = 2'000;   // how long other nodes are waited for
   bool below_admin = false;  // the operator has a lesser role
-  std::string tenant = {};   // the operator may only manage this tenant's users
+  std::string tenant = {};   // of a tenant's token
 };
 
 struct Response {

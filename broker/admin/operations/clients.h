@@ -159,6 +159,7 @@ struct ListClients : Operation {
     SKEIN_FIELD(std::optional<std::string>, search, kAboutClientSearch);
     SKEIN_FIELD(std::optional<std::string>, address, kAboutAddress);
     SKEIN_FIELD(std::optional<uint32_t>, offline_for_seconds, kAboutOfflineFor, {.least = 1});
+    SKEIN_FIELD(bool, by_last_connection, "`listener` and `node` also select offline clients.");
   };
   struct Part {
     SKEIN_OBJECT(Part);

@@ -52,6 +52,9 @@ struct Definition : DefinitionHead {
   SKEIN_INHERIT(DefinitionHead);
   SKEIN_FIELD(Nullable<std::string>, yaml, "The fields, as an item of a list.");
   SKEIN_FIELD(std::vector<DefinitionError>, errors, "The nodes that cannot use it.");
+  SKEIN_FIELD(
+      std::optional<uint64_t>, failures,
+      "Of a check: messages that have failed it on the nodes that answer, since each started.");
 };
 
 struct DefinitionTarget {
@@ -87,6 +90,7 @@ struct ListDefinitions : Operation {
     SKEIN_FIELD(uint64_t, on_shards);
     SKEIN_FIELD(Map<std::string>, errors, "By KIND/NAME.");
     SKEIN_FIELD(Texts, subscribed, "Names of connectors.");
+    SKEIN_FIELD(std::optional<Map<uint64_t>>, check_failures);
   };
   using Nodes = PartsOf<Part>;
   using Answer = Definitions;
@@ -111,6 +115,8 @@ struct DefinitionChanges {
               "Connectors and queues that have not subscribed yet, and definitions that a node "
               "cannot use; the warnings say why.");
   SKEIN_FIELD(std::optional<uint64_t>, revision);
+  SKEIN_FIELD(std::optional<uint64_t>, base_revision,
+              "Of a dry run: the revision of all definitions that it has seen.");
 };
 
 // Returns the statuses of each change, followed by `more`.
@@ -163,7 +169,9 @@ struct ChangeDefinitions : Operation {
   SKEIN_OPERATION(ChangeDefinitions, .method = "POST", .path = "/api/v1/definition-changes",
                   .role = Role::kAdmin, .tag = "connectors",
                   .summary = "Create, change and delete definitions, all or none",
-                  .statuses = StatusesOfDefinitionChange(), .writes_catalog = true);
+                  .description = "If-Match takes a dry run's `base_revision`.",
+                  .statuses = StatusesOfDefinitionChange({{412}}), .takes_if_match = true,
+                  .writes_catalog = true);
   struct Parameters {
     SKEIN_REQUEST(Parameters);
     SKEIN_FIELD(bool, dry_run, "Only return the changes.");

@@ -45,7 +45,6 @@ struct Endpoint {
   bool takes_if_match = false;
   bool at_once = false;    // waits for nothing and needs no body: answered on the listener's thread
   bool for_users = false;  // a token with `users: true` may ask, whatever its role
-  bool for_tenants = false;     // a tenant's token may ask; the handler keeps to Request::tenant
   bool writes_catalog = false;  // it waits for its caller's turn, see RequestTurns
   // Only nodes ask it. For them, it replaces the operation with the same method and path.
   bool between_nodes = false;

@@ -57,6 +57,8 @@ struct Pending : Page, FromAllNodes {
       {.holds = Holds::kTopic});
   SKEIN_FIELD(std::vector<PendingClient>, clients, "In no order.");
   SKEIN_INHERIT(Page, FromAllNodes);
+  SKEIN_FIELD(std::optional<uint64_t>, queued_messages,
+              "In the queues of clients; only with `count_messages`.");
 
   // Adds the figures of another page, or of another node's part.
   void AddFigures(const Pending& other) {
@@ -64,6 +66,8 @@ struct Pending : Page, FromAllNodes {
     offline += other.offline;
     withdrawn += other.withdrawn;
     unread += other.unread;
+    if (other.queued_messages)
+      queued_messages = queued_messages.value_or(0) + *other.queued_messages;
     if (other.other_topic) other_topic = other.other_topic;
     for (const auto& [rule, messages] : other.delayed.value_or(Map<uint64_t>()))
       AddDelayed(rule, messages);
@@ -83,6 +87,7 @@ struct ListPending : Operation {
     SKEIN_FIELD_OR(size_t, limit, kDefaultRows,
                    "Rows from each node. 0: only count, with fewer pages.", {.most = kMostRows});
     SKEIN_INHERIT(PendingQuery);
+    SKEIN_FIELD(bool, count_messages, "Read whole queues, and count messages instead of clients.");
   };
   using Nodes = PartsOfOwners<Pending>;
   using Answer = Pending;

@@ -44,6 +44,8 @@ struct CommandResult {
   SKEIN_FIELD(std::string, outcome, "", {.one_of = std::span(kReceiptOutcomeNames).first(5)});
   SKEIN_FIELD(Nullable<std::string>, reason, "Why it was dropped.");
   SKEIN_FIELD(bool, sent, "False: the client never got the message.");
+  SKEIN_FIELD(std::optional<std::string>, publish_id,
+              "Its Correlation Data, if that is a text of up to 256 bytes.");
 };
 
 struct CommandOutcome : CommandResult {
@@ -51,6 +53,52 @@ struct CommandOutcome : CommandResult {
   SKEIN_INHERIT(CommandResult);
   SKEIN_FIELD(Nullable<Time>, received_at);
   SKEIN_FIELD(Nullable<Time>, time, "When it ended.");
+};
+
+struct ClientOutcome : CommandOutcome {
+  SKEIN_OBJECT(ClientOutcome);
+  SKEIN_FIELD(std::string, client_id, "", {.holds = Holds::kClientId});
+  SKEIN_INHERIT(CommandOutcome);
+};
+
+struct Outcomes : FromAllNodes {
+  SKEIN_OBJECT(Outcomes);
+  SKEIN_FIELD(Map<uint64_t>, counts,
+              "Receipts by their outcome, of the latest publish on each topic.");
+  SKEIN_FIELD(bool, complete,
+              "False: no receipt is known, a node is silent, or one may have forgotten receipts.");
+  SKEIN_FIELD(std::vector<ClientOutcome>, clients,
+              "Those that the nodes remember. Failures come first.");
+  SKEIN_INHERIT(FromAllNodes);
+};
+
+struct ListOutcomes : Operation {
+  SKEIN_OPERATION(ListOutcomes, .method = "GET", .path = "/api/v1/outcomes", .tag = "messages",
+                  .summary = "How a publish has ended, by its id",
+                  .description =
+                      "Its topic needs receipts. Each node remembers the latest 8,192 publishes "
+                      "and clients, until it restarts.");
+  struct Parameters {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(std::string, id, "The Correlation Data of the publish, as a text.",
+                {.required = true});
+    SKEIN_FIELD_OR(size_t, limit, kDefaultRows, "Clients.", {.least = 1, .most = kMostRows});
+    SKEIN_FIELD(std::optional<std::string>, tenant, "Only of this tenant's clients.");
+  };
+  struct Publish {
+    SKEIN_OBJECT(Publish);
+    SKEIN_FIELD(std::string, topic);
+    SKEIN_FIELD(TimeMs, received_at);
+    SKEIN_FIELD(Map<uint64_t>, counts);
+  };
+  struct Part {
+    SKEIN_OBJECT(Part);
+    SKEIN_FIELD(std::vector<Publish>, publishes);
+    SKEIN_FIELD(std::vector<ClientOutcome>, clients);
+    SKEIN_FIELD(TimeMs, forgotten_until);
+  };
+  using Nodes = PartsOf<Part>;
+  using Answer = Outcomes;
 };
 
 // What one node knows about one client, see inspect::Evidence. Empty lists are left out.

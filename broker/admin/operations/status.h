@@ -231,13 +231,14 @@ struct Caller {
               {.one_of = kCallerRoles});
   SKEIN_FIELD(Texts, allowed,
               "Each request that the caller may make, such as `DELETE /api/v1/bans`.");
+  SKEIN_FIELD(std::optional<std::string>, tenant, "Only of a tenant's token.");
 };
 
 struct GetCaller : Operation {
   SKEIN_OPERATION(GetCaller, .method = "GET", .path = "/api/v1/whoami", .tag = "cluster",
                   .summary = "Who the caller is, and which requests it may make",
                   .description = "The dashboard shows only what is in `allowed`.",
-                  .for_users = true, .for_tenants = true);
+                  .for_users = true);
   using Answer = Caller;
 };
 

@@ -186,6 +186,21 @@ struct DeleteTenant : Operation {
   using Answer = DeletedTenant;
 };
 
+// Only the node that has sealed a cursor for a tenant's token can open it. The others answer 404.
+struct OpenTenantCursor : Operation {
+  SKEIN_OPERATION(OpenTenantCursor, .method = "GET", .path = "/api/v1/tenants/{name}/cursor",
+                  .between_nodes = true);
+  struct Parameters : OfEntry {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_INHERIT(OfEntry);
+    SKEIN_FIELD(std::string, sealed);
+  };
+  struct Answer {
+    SKEIN_OBJECT(Answer);
+    SKEIN_FIELD(std::string, cursor);
+  };
+};
+
 // --- tokens ---
 
 struct TenantToken {
@@ -222,12 +237,13 @@ struct NewTenantToken : TenantToken, StoredChange {
 };
 
 struct CreateTenantToken : Operation {
-  SKEIN_OPERATION(CreateTenantToken, .method = "POST", .path = "/api/v1/tenants/{name}/tokens",
-                  .role = Role::kAdmin, .tag = "users",
-                  .summary = "Make a token that manages the tenant's users, and nothing else",
-                  .statuses = StatusesOfChange(
-                      {{404}, {409, "The tenant has 16 tokens or is being deleted."}}, 201),
-                  .writes_catalog = true);
+  SKEIN_OPERATION(
+      CreateTenantToken, .method = "POST", .path = "/api/v1/tenants/{name}/tokens",
+      .role = Role::kAdmin, .tag = "users",
+      .summary = "Make a token that manages the tenant's users, and reads only its data",
+      .statuses = StatusesOfChange({{404}, {409, "The tenant has 16 tokens or is being deleted."}},
+                                   201),
+      .writes_catalog = true);
   using Parameters = OfEntry;
   using Body = TenantTokenFields;
   using Answer = NewTenantToken;

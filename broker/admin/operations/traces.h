@@ -88,6 +88,8 @@ struct Explanation : NodeExplanation, FromAllNodes {
   SKEIN_OBJECT(Explanation);
   SKEIN_INHERIT(NodeExplanation, FromAllNodes);
   SKEIN_FIELD(std::vector<Problem>, problems, kAboutProblems);
+  SKEIN_FIELD(std::optional<std::string>, banned_address,
+              "An address or range that is banned, and has the client's last address.");
 };
 
 struct ExplainTopic : Operation {

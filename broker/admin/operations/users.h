@@ -25,6 +25,7 @@ struct User : CatalogEntry {
   SKEIN_FIELD(std::optional<std::string>, password, "Only in the answer that has generated it.");
   SKEIN_FIELD(std::optional<Texts>, warnings,
               "Only in the answer to a change, if the user has wider rights than it seems to.");
+  SKEIN_FIELD(std::optional<std::string>, certificate, "Absent: that with the user's name.");
   SKEIN_INHERIT(CatalogEntry);
 };
 
@@ -49,7 +50,7 @@ struct Users : Page {
 
 struct ListUsers : Operation {
   SKEIN_OPERATION(ListUsers, .method = "GET", .path = "/api/v1/users", .tag = "users",
-                  .summary = "Built-in users, by name", .for_users = true, .for_tenants = true);
+                  .summary = "Built-in users, by name", .for_users = true);
   struct Parameters : PageQuery {
     SKEIN_REQUEST(Parameters);
     SKEIN_FIELD(std::string, prefix, "Only names that begin with it.");
@@ -76,6 +77,9 @@ struct UserFields {
   SKEIN_FIELD(std::optional<Texts>, password_hashes,
               "At most 2, the newest first. Empty: the user logs in by certificate only.",
               {.one_or_list = true});
+  SKEIN_FIELD(std::optional<Nullable<std::string>>, certificate,
+              "The name in its only certificate, which no other user may have. That certificate "
+              "needs no listener of the user's tenant. A tenant's token cannot change it.");
 };
 
 struct NewUser : UserFields {
@@ -96,16 +100,14 @@ struct CreateUser : Operation {
                   .description =
                       "Never overwrites. Without password and password_hashes a password is "
                       "generated; only this answer has it.",
-                  .statuses = StatusesOfChange({}, 201), .for_users = true, .for_tenants = true,
-                  .writes_catalog = true);
+                  .statuses = StatusesOfChange({}, 201), .for_users = true, .writes_catalog = true);
   using Body = NewUser;
   using Answer = User;
 };
 
 struct GetUser : Operation {
   SKEIN_OPERATION(GetUser, .method = "GET", .path = "/api/v1/users/{name}", .tag = "users",
-                  .summary = "One user", .statuses = {{404}}, .for_users = true,
-                  .for_tenants = true);
+                  .summary = "One user", .statuses = {{404}}, .for_users = true);
   using Parameters = OfEntry;
   using Answer = User;
 };
@@ -116,7 +118,7 @@ struct UpdateUser : Operation {
       .tag = "users", .summary = "Replace some fields of a user",
       .description = "Never creates. Connected clients get the new rights, or are disconnected.",
       .statuses = StatusesOfChange({{404}, {412}}), .takes_if_match = true, .for_users = true,
-      .for_tenants = true, .writes_catalog = true);
+      .writes_catalog = true);
   using Parameters = OfEntry;
   using Body = UserFields;
   using Answer = User;
@@ -127,7 +129,7 @@ struct DeleteUser : Operation {
                   .role = Role::kAdmin, .tag = "users",
                   .summary = "Delete a user, and disconnect its clients",
                   .statuses = StatusesOfChange({{404}, {412}}), .takes_if_match = true,
-                  .for_users = true, .for_tenants = true, .writes_catalog = true);
+                  .for_users = true, .writes_catalog = true);
   using Parameters = OfEntry;
   using Answer = DeletedEntry;
 };
@@ -145,7 +147,7 @@ struct RotatePassword : Operation {
                   .role = Role::kAdmin, .tag = "users",
                   .summary = "Give a user a new password, or revoke its old one",
                   .statuses = StatusesOfChange({{404}, {412}}), .takes_if_match = true,
-                  .for_users = true, .for_tenants = true, .writes_catalog = true);
+                  .for_users = true, .writes_catalog = true);
   using Parameters = OfEntry;
   using Body = Rotation;
   using Answer = User;

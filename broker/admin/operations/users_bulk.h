@@ -88,6 +88,7 @@ struct ExportedUser {
   SKEIN_FIELD(bool, superuser);
   SKEIN_FIELD(bool, disabled);
   SKEIN_FIELD(std::string, note);
+  SKEIN_FIELD(std::string, certificate);
 };
 
 struct UserExport : Page {
@@ -140,6 +141,7 @@ struct UserImport {
               "The tenant of all users. A user with another tenant is an error.",
               {.null_is_empty = true});
   SKEIN_FIELD(bool, allow_no_tenant, "Users without a tenant are meant to be outside all tenants.");
+  SKEIN_FIELD(bool, tie_certificate);
 };
 
 struct SampleUser {

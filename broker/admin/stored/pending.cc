@@ -25,6 +25,7 @@ void AddPendingReport(inspect::PendingReport report, ops::Pending* page) {
   page->offline += report.offline;
   page->withdrawn += report.withdrawn;
   page->unread += report.unread;
+  if (page->queued_messages) *page->queued_messages += report.messages;
   for (const auto& [rule, messages] : report.delayed)
     page->AddDelayed(rule, messages);
   if (!report.other_topic.empty()) page->other_topic = std::move(report.other_topic);
@@ -46,6 +47,7 @@ Result<ops::Pending> ScanOwnQueues(const ApiOptions& api, const ops::PendingQuer
   if (!places.ok()) return Fail(400, "cursor: not one of this API's");
   const std::string& node = api.node_name();
   ops::Pending page;
+  if (query.counts_messages) page.queued_messages = 0;
   if (api.stored == nullptr || (!places->empty() && !places->contains(node))) return page;
   query.id = asked.id;
   query.filter = asked.filter;
@@ -71,7 +73,9 @@ Result<ops::Pending> ScanOwnQueues(const ApiOptions& api, const ops::PendingQuer
 }
 
 Result<ops::Pending> ListOwnPending(const ApiOptions& api, const Call<ops::ListPending>& call) {
-  return ScanOwnQueues(api, call.parameters, {.rows = call.parameters.limit});
+  return ScanOwnQueues(
+      api, call.parameters,
+      {.rows = call.parameters.limit, .counts_messages = call.parameters.count_messages});
 }
 
 Result<ops::Pending> WithdrawOwnPending(const ApiOptions& api,

@@ -10,6 +10,7 @@
 #include "broker/admin/connectors/sql_trials.h"
 #include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/operations/traces.h"
+#include "broker/admin/settings/settings.h"
 #include "broker/admin/traces/traces.h"
 #include "broker/connectors/rule.h"
 #include "broker/mqtt/utf8.h"
@@ -169,7 +170,20 @@ void DropIfRefused(const ops::Explanation& answer, ops::Receiver* row) {
   if (denied) row->rule = answer.publisher->rule;
 }
 
-ops::Explanation MergeExplanations(const inspect::ExplainQuery& query,
+std::optional<std::string> FindBanOfAddress(const ApiOptions& api, const std::string& address) {
+  if (address.empty() || api.settings == nullptr) return std::nullopt;
+  std::string_view host = std::string_view(address).substr(0, address.rfind(':'));
+  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+  const std::optional<IpBytes> ip = ParseIp(host);
+  for (const auth::Ban& ban : api.settings->Bans().value_or(std::vector<auth::Ban>())) {
+    if (ban.kind != auth::BanKind::kAddress) continue;
+    if (const auto range = AddressRange::Parse(ban.who); ip && range && range->Contains(*ip))
+      return ban.who;
+  }
+  return std::nullopt;
+}
+
+ops::Explanation MergeExplanations(const ApiOptions& api, const inspect::ExplainQuery& query,
                                    PartsFor<ops::ExplainTopic> parts) {
   parts.CountRefusalsAsSilent();
   const ops::NodeExplanation& own = *parts.answers.front().value;
@@ -181,7 +195,10 @@ ops::Explanation MergeExplanations(const inspect::ExplainQuery& query,
     KeepBetterInformed(each.value->publisher, &answer.publisher);
     KeepBetterInformed(each.value->subscriber, &answer.subscriber);
   }
-  answer.problems = DiagnosisOf(query.publisher, EvidenceIn(parts)[query.publisher]).problems;
+  const ops::ClientProblems client =
+      DiagnosisOf(query.publisher, EvidenceIn(parts)[query.publisher]);
+  answer.problems = client.problems;
+  answer.banned_address = FindBanOfAddress(api, client.address.value_or(""));
   answer.receivers = parts.TakeRows(&ops::NodeExplanation::receivers);
   std::ranges::sort(answer.receivers, {}, [](const ops::Receiver& row) {
     return std::pair(ops::Encode(row.client_id), row.filter);  // as JSON, null comes last
@@ -210,7 +227,7 @@ Result<ops::Explanation> ExplainTopic(const ApiOptions& api, const Call<ops::Exp
   of_others.payload_bytes = query.payload_bytes;
   Request told = call.request;
   told.query = ops::RequestOf<ops::ExplainTopic>(of_others).query;
-  return MergeExplanations(query, GatherParts<ops::ExplainTopic>(api, {told}, mine));
+  return MergeExplanations(api, query, GatherParts<ops::ExplainTopic>(api, {told}, mine));
 }
 
 }  // namespace

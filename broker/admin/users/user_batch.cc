@@ -9,25 +9,28 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/auth/rule_text.h"
+#include "broker/access/tenants/names.h"
 #include "broker/access/users/user_json.h"
 #include "broker/base/status.h"
 
 namespace skein::admin {
 
-absl::Status UserBatch::ReadItem(const ops::Json& json, Warn warn, Item* item) {
+absl::Status UserBatch::ReadItem(const ops::Json& json, Warn warn, Item* item) const {
   if (item->verb == Verb::kDisable || item->verb == Verb::kDelete) {
     if (!json.is_string()) return absl::InvalidArgumentError("the name of a user is expected");
-    item->name = json.get<std::string>();
+    item->name =
+        tenants::WholeUserName(tenant_, tenants::OwnUserName(tenant_, json.get<std::string>()));
     return absl::OkStatus();
   }
   if (item->verb == Verb::kPutRole) {
+    if (!tenant_.empty()) return absl::PermissionDeniedError("only an operator can write roles");
     users::Role role;
     absl::Status read = users::ReadRole(json, {"name"}, &role);
     *item = {
         item->verb, role.name, users::Encode(role), {}, absl::StrCat("rules=", role.rules.size())};
     return read;
   }
-  users::User user;
+  users::User user{.name = {}, .tenant = tenant_};
   RETURN_IF_ERROR(users::ReadUser(json, {"name"}, &user));
   if (!json.contains("password_hashes")) {
     std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
@@ -43,13 +46,15 @@ absl::Status UserBatch::ReadItem(const ops::Json& json, Warn warn, Item* item) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<UserBatch> UserBatch::Read(const ops::UserChanges& body, Warn warn) {
+absl::StatusOr<UserBatch> UserBatch::Read(const ops::UserChanges& body, const std::string& tenant,
+                                          Warn warn) {
   // These are the body's first fields, in the order of Verb.
   const std::array lists = {&body.roles, &body.users, &body.disable, &body.erase};
   UserBatch batch;
+  batch.tenant_ = tenant;
   batch.existing_ = body.existing;
   std::set<std::pair<bool, std::string>> seen;
-  std::map<std::string, std::string> tied;  // users by client id
+  std::map<std::pair<std::string_view, std::string>, std::string> tied;  // users by field and tie
   size_t bytes = 0;
   for (size_t verb = 0; verb < lists.size(); ++verb) {
     if (!lists[verb]->has_value()) continue;
@@ -61,12 +66,15 @@ absl::StatusOr<UserBatch> UserBatch::Read(const ops::UserChanges& body, Warn war
     }
     for (size_t i = 0; i < list.size(); ++i) {
       Item& item = batch.items_.emplace_back(Item{static_cast<Verb>(verb), {}});
-      absl::Status read = ReadItem(list[i], warn, &item);
+      absl::Status read = batch.ReadItem(list[i], warn, &item);
       if (read.ok() && !seen.emplace(item.verb == Verb::kPutRole, item.name).second)
         read = absl::InvalidArgumentError(auth::Quoted(item.name) + " is given twice");
-      const std::string id(item.verb == Verb::kPutUser ? users::TiedIdOf(item.value) : "");
-      if (read.ok() && !id.empty() && !tied.emplace(id, item.name).second)
-        read = absl::InvalidArgumentError(users::SecondTieText(id, tied[id]));
+      for (const auto& [tie_of, tie_field] : users::kTieFields) {
+        const std::string tie(item.verb == Verb::kPutUser ? tie_of(item.value) : "");
+        if (!read.ok() || tie.empty()) continue;
+        if (const auto [first, is_new] = tied.try_emplace({tie_field, tie}, item.name); !is_new)
+          read = absl::InvalidArgumentError(users::SecondTieText(tie, first->second, tie_field));
+      }
       // Aliases in rules can make a batch larger than its body.
       if (bytes += item.value.size(); bytes > catalog::kMaxBatchBytes) {
         read = absl::InvalidArgumentError(
@@ -77,6 +85,16 @@ absl::StatusOr<UserBatch> UserBatch::Read(const ops::UserChanges& body, Warn war
     }
   }
   return batch;
+}
+
+// When a tenant's token replaces a user, the operator's tie to a certificate stays.
+std::string UserBatch::ValueToWrite(const Item& item,
+                                    const std::optional<catalog::Entry>& old) const {
+  if (tenant_.empty() || !old) return item.value;
+  std::optional<users::User> user = users::DecodeUser(item.name, item.value);
+  if (!user || !user->certificate.empty()) return item.value;
+  user->certificate = users::TiedCertificateOf(old->value);
+  return users::Encode(*user);
 }
 
 void UserBatch::PlanRevocation(const Item& item, const catalog::Entry& entry,
@@ -136,7 +154,7 @@ absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan
     if (keep) continue;
     plan->batch.revokes = false;
     plan->batch.changes.push_back(
-        {kind, item.name, item.value, entry ? entry->revision : catalog::kAbsent});
+        {kind, item.name, ValueToWrite(item, entry), entry ? entry->revision : catalog::kAbsent});
     if (!item.warning.empty()) ++warned[item.warning];
     if (!item.generated.empty()) done->passwords.push_back({item.name, item.generated});
     if (role || entry.has_value()) {

@@ -22,7 +22,9 @@ class UserBatch {
   // Returns a warning about the user, or an empty string.
   using Warn = absl::FunctionRef<std::string(const users::User&)>;
 
-  static absl::StatusOr<UserBatch> Read(const ops::UserChanges& body, Warn warn);
+  // tenant: of a tenant's token, which may leave it out of names; else empty.
+  static absl::StatusOr<UserBatch> Read(const ops::UserChanges& body, const std::string& tenant,
+                                        Warn warn);
 
   // A planner for UserWriter::Change().
   absl::Status Plan(const catalog::Table& table, UserWriter::Plan* plan,
@@ -40,10 +42,12 @@ class UserBatch {
     bool superuser = false;
   };
 
-  static absl::Status ReadItem(const ops::Json& json, Warn warn, Item* item);
+  absl::Status ReadItem(const ops::Json& json, Warn warn, Item* item) const;
+  std::string ValueToWrite(const Item& item, const std::optional<catalog::Entry>& old) const;
   static void NoteAdded(const std::vector<const Item*>& added, UserWriter::Plan* plan);
   static void PlanRevocation(const Item& item, const catalog::Entry& entry, UserWriter::Plan* plan);
 
+  std::string tenant_;
   std::string existing_;
   std::vector<Item> items_;
 };

@@ -2,7 +2,8 @@
 //
 // Purpose: gives the dashboard the readers and checks of `skeinmqctl users import`. The file is
 // judged whole, and then written in batches. Thread: any of the API's. Limits: one
-// import at a time, and the constants below. Errors: the file's mistakes are listed in the answer.
+// import of operators at a time, and the constants below. Errors: the file's mistakes are listed in
+// the answer.
 #include <functional>
 #include <optional>
 #include <string>
@@ -65,7 +66,8 @@ absl::StatusOr<users::SourceFile> FileOfImport(const ops::UserImport& asked) {
 users::ImportSettings SettingsOfImport(const ops::UserImport& asked) {
   using Passwords = users::ImportSettings::Passwords;
   return {.format = users::ParseImportFormat(asked.format),
-          .passwords = asked.no_password ? Passwords::kNone : Passwords::kInFile,
+          .passwords =
+              asked.no_password || asked.tie_certificate ? Passwords::kNone : Passwords::kInFile,
           .device_secrets = asked.device_secrets,
           .roles = asked.roles,
           .tie_client_id = asked.tie_client_id,
@@ -77,7 +79,8 @@ users::ImportSettings SettingsOfImport(const ops::UserImport& asked) {
           .mac = asked.mac,
           .iterations = asked.pbkdf2_iterations,
           .emqx_rules = {},
-          .max_bytes = kMostUserBytes};
+          .max_bytes = kMostUserBytes,
+          .tie_certificate = asked.tie_certificate};
 }
 
 ops::Texts FirstRemarks(ops::Texts lines) {
@@ -183,7 +186,7 @@ class ImportWriter {
         UserBatch::Read({.roles = ops::ToAny(std::exchange(roles_, {})),
                          .users = ops::ToAny(std::exchange(users_, {})),
                          .existing = replace ? ops::kReplaceExisting : ops::kKeepExisting},
-                        [](const users::User&) { return std::string(); });
+                        call_.request.tenant, [](const users::User&) { return std::string(); });
     const auto done = batch.ok() ? writer_.Change<ops::UserChangesDone>(
                                        call_.request, std::bind_front(&UserBatch::Plan, &*batch))
                                  : batch.status();
@@ -208,16 +211,41 @@ class ImportWriter {
   Response last_;
 };
 
+// A tenant's token is not told the cluster's room, and its own room is checked before any write.
+users::Preview PreviewFor(UserApi& api, const std::string& tenant, users::Import* import) {
+  users::Preview preview = users::PreviewOf(*import, api.users);
+  if (tenant.empty()) return preview;
+  preview.room = {};
+  const auto row = api.users->tenants().Find(tenant);
+  const uint64_t added = import->users().size() - preview.existing.size();
+  if (row && row->spec.max_users != 0 && added > 0 &&
+      CountUsersOf(tenant, api.users->catalog().table()) + added > row->spec.max_users) {
+    import->Refuse(0, absl::StrCat("its new users (", added, ") exceed the tenant's max_users (",
+                                   row->spec.max_users, ")"));
+  }
+  return preview;
+}
+
 Result<ops::UserImportReport> ImportUserFile(UserApi& api, const Call<ops::ImportUsers>& call) {
-  if (api.importing.exchange(true))
+  // RequestTurns bounds the imports of tenants, which must not keep out an operator's.
+  const std::string& own = call.request.tenant;
+  if (own.empty() && api.importing.exchange(true))
     return Fail(503, "this node is running another import; try again");
-  const absl::Cleanup done = [&api] { api.importing = false; };
-  ASSIGN_OR_RETURN(const users::SourceFile file, FileOfImport(call.body));
+  const absl::Cleanup done = [&] {
+    if (own.empty()) api.importing = false;
+  };
+  ops::UserImport asked = call.body;
+  if (!own.empty() && !asked.tenant) asked.tenant = own;
+  if (!own.empty() && (asked.tenant != own || asked.tie_certificate))
+    return Fail(403, "only an operator can import into another tenant, or tie certificates");
+  if (asked.try_user)
+    asked.try_user = tenants::WholeUserName(own, tenants::OwnUserName(own, *asked.try_user));
+  ASSIGN_OR_RETURN(const users::SourceFile file, FileOfImport(asked));
   // An empty change waits until this node's table is current, and fails if users cannot be changed.
   const auto probe = api.writer.Commit(call.request, [](auto&&...) { return absl::OkStatus(); });
   if (!probe.has_value()) return probe.ToResponse();
-  users::Import import = users::ReadUsers(file, SettingsOfImport(call.body));
-  auto report = ReviewImport(call.body, users::PreviewOf(import, api.users), &import);
+  users::Import import = users::ReadUsers(file, SettingsOfImport(asked));
+  auto report = ReviewImport(asked, PreviewFor(api, own, &import), &import);
   if (call.body.dry_run) return report;
   if (import.error_count() > 0) {
     report.error = import.errors().front() + "; nothing was written";

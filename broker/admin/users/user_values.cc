@@ -42,6 +42,7 @@ ops::User ShownUser(const users::User& user) {
   shown.name = user.name;
   shown.tenant = ops::UnlessEmpty(user.tenant);
   shown.client_id = ops::OrNull(user.client_id);
+  shown.certificate = ops::UnlessEmpty(user.certificate);
   shown.roles = user.roles;
   shown.rules = DeclaredRules(user.rules);
   shown.superuser = user.superuser;
@@ -60,7 +61,8 @@ ops::ExportedUser ExportOf(const users::User& user) {
                              .rules = DeclaredRules(user.rules),
                              .superuser = user.superuser,
                              .disabled = user.disabled,
-                             .note = user.note};
+                             .note = user.note,
+                             .certificate = user.certificate};
   for (const auth::PasswordHash& hash : user.passwords)
     exported.password_hashes.push_back(hash.ToText());
   return exported;
@@ -73,6 +75,7 @@ ops::ExportedRole ExportOf(const users::Role& role) {
 absl::Status ApplyFields(const ops::UserFields& fields, users::User* user) {
   if (fields.client_id) user->client_id = fields.client_id->value_or("");
   users::AddTenant(user);
+  if (fields.certificate) user->certificate = fields.certificate->value_or("");
   if (fields.roles) user->roles = *fields.roles;
   if (fields.rules) RETURN_IF_ERROR(users::ReadRules(fields.rules->json(), &user->rules));
   if (fields.superuser) user->superuser = *fields.superuser;

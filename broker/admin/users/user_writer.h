@@ -3,7 +3,8 @@
 // Purpose: what all those routes share: reading the table before a change, the retry when another
 // writer came between, the status for each outcome, and the audit line. Owner: UserApi. Thread:
 // the API's; it blocks until the catalog answers. Limits: RequestTurns says who writes when. A
-// tenant's token is held to users::CheckTenantShare(). Errors: a Response.
+// tenant's token writes only its own users, within max_users and users::CheckTenantShare(). Errors:
+// a Response.
 #pragma once
 
 #include <functional>
@@ -14,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/access/catalog/catalog.h"
+#include "broker/access/tenants/spec.h"
 #include "broker/access/users/user.h"
 #include "broker/admin/call.h"
 #include "broker/admin/operations/roles.h"
@@ -75,7 +77,9 @@ class UserWriter {
 
  private:
   absl::Status CheckTenant(const std::string& tenant, const catalog::Table& table,
-                           const catalog::Batch& batch);
+                           catalog::Batch* batch);
+  absl::Status CheckMaxUsers(const tenants::Spec& tenant, const catalog::Table& table,
+                             catalog::Batch* batch);
   Result<ops::StoredChange> Report(const Request& request, const Plan& plan,
                                    const catalog::Outcome& outcome);
 
@@ -89,8 +93,11 @@ std::string DescribeRights(const users::User& user);
 // Like DescribeRights(), with the client id.
 std::string DescribeUser(const users::User& user);
 
+uint64_t CountUsersOf(const std::string& tenant, const catalog::Table& table);
 // For a tenant's token, no other user exists.
 bool MaySee(const Request& request, const catalog::Entry& user);
+// Returns true also for an empty If-Match, and for "*".
+bool MatchesRevision(const std::string& if_match, catalog::Revision revision);
 // The entry that a request wants to change. NOT_FOUND: there is none; ABORTED: If-Match differs.
 absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
                                              catalog::Kind kind, const std::string& name);

@@ -11,7 +11,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/auth/rule_text.h"
-#include "broker/access/tenants/tokens.h"
 #include "broker/access/users/directory.h"
 #include "broker/access/users/rights.h"
 #include "broker/access/users/user_json.h"
@@ -47,27 +46,6 @@ ops::UserRole ShownRole(UserApi& api, const users::Role& role) {
   shown.note = role.note;
   shown.users = api.users->census().UsersOfRole(role.name);
   return shown;
-}
-
-uint64_t CountUsersOf(const std::string& tenant, const catalog::Table& table) {
-  uint64_t count = 0;
-  table.Scan(EntryKind::kUser, tenant + ":", {}, [&count](const catalog::Entry&) {
-    ++count;
-    return true;
-  });
-  return count;
-}
-
-absl::Status CheckRoomOfTenant(UserApi& api, const std::string& tenant, const catalog::Table& table,
-                               WritePlan* plan) {
-  const auto row = api.users->tenants().Find(tenant);
-  if (!row || row->spec.max_users == 0) return absl::OkStatus();
-  tenants::OrderWrite(tenant, table, &plan->batch);
-  if (CountUsersOf(tenant, table) < row->spec.max_users) return absl::OkStatus();
-  api.log->Log(LogLevel::kWarn, "tenant.quota_reached",
-               {{"tenant", tenant}, {"quota", "max_users"}, {"value", row->spec.max_users}});
-  return absl::ResourceExhaustedError(
-      absl::StrCat("the tenant's max_users (", row->spec.max_users, ") is reached"));
 }
 
 // A tenant's token names its users with or without the tenant.
@@ -190,7 +168,6 @@ Result<ops::User> AddUser(UserApi& api, const Call<ops::CreateUser>& call) {
   const auto planner = [&](const catalog::Table& table, WritePlan* plan, ops::User* answer) {
     if (table.Find(EntryKind::kUser, user.name).has_value())
       return absl::AlreadyExistsError("the user " + auth::Quoted(user.name) + " exists already");
-    if (!own.empty()) RETURN_IF_ERROR(CheckRoomOfTenant(api, user.tenant, table, plan));
     PlanUserWrite("user.add", user, catalog::kAbsent, plan, answer);
     answer->password = generated;
     WarnAboutUser(api, user, answer);
@@ -319,7 +296,7 @@ Result<ops::DeletedEntry> DeleteRole(UserApi& api, const Call<ops::DeleteRole>& 
 
 Result<ops::UserChangesDone> ChangeManyUsers(UserApi& api, const Call<ops::ChangeUsers>& call) {
   const auto warn = [&api](const users::User& user) { return api.users->WarningAbout(user); };
-  ASSIGN_OR_RETURN(const UserBatch batch, UserBatch::Read(call.body, warn));
+  ASSIGN_OR_RETURN(const UserBatch batch, UserBatch::Read(call.body, call.request.tenant, warn));
   return api.writer.Change<ops::UserChangesDone>(call.request,
                                                  std::bind_front(&UserBatch::Plan, &batch));
 }

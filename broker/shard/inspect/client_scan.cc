@@ -148,7 +148,11 @@ bool ClientQuery::Wants(const Session& session, const ShardState& state) const {
   if (user_name && *user_name != session.user_name()) return false;
   if (!listener && !node) return true;
   const Connection* const connection = ConnectionOf(session, state);
-  if (connection == nullptr) return false;
+  if (connection == nullptr) {
+    if (!by_last_connection || session.last_seen.empty()) return false;
+    const session::LastSeen seen = session.last_seen.Unpack();
+    return (!node || *node == seen.node) && (!listener || *listener == seen.listener);
+  }
   if (node && *node != state.connections.EdgeOf(*connection)) return false;
   return !listener || *listener == state.connections.ListenerName(*connection);
 }

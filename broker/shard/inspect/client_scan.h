@@ -62,6 +62,7 @@ struct ClientQuery {
   ClientOrder order = ClientOrder::kClientId;
   size_t limit = 100;
   std::optional<TimeMs> offline_for = {};  // at least; see OfflineSince()
+  bool by_last_connection = false;         // `listener` and `node` also select offline clients
 };
 
 struct ClientRow {

@@ -227,6 +227,7 @@ bool SuspectScan::StepThroughSessions(const ShardState& state) {
 }
 
 void SuspectScan::Examine(const ShardState& state, const std::string& client_id, ClientIds* list) {
+  if (HashInAlias(client_id) == 0 && !client_id.starts_with(id_prefix_)) return;
   const Evidence evidence = EvidenceOnClient(state, client_id);
   if (HashInAlias(client_id) == 0 && !Matches(client_id, evidence)) return;
   const auto wanted = [this](const Problem& problem) { return Wants(problem.kind); };

@@ -54,6 +54,7 @@ struct SuspectQuery {
   std::string search;  // see ClientSearch
   // The clients with these hashes are suspects, too. See AliasOf().
   absl::flat_hash_set<uint32_t> hashes = {};
+  std::string id_prefix = {};  // of the suspects
 };
 
 class SuspectScan {
@@ -61,7 +62,10 @@ class SuspectScan {
   static constexpr size_t kSessionsASlice = 4'000;
 
   explicit SuspectScan(const SuspectQuery& query)
-      : kind_(query.kind), search_(query.search), hashes_(query.hashes) {}
+      : kind_(query.kind),
+        search_(query.search),
+        hashes_(query.hashes),
+        id_prefix_(query.id_prefix) {}
 
   // Returns true when the scan is complete.
   bool Step(const ShardState& state);
@@ -79,6 +83,7 @@ class SuspectScan {
   const std::optional<ProblemKind> kind_;
   const ClientSearch search_;
   const absl::flat_hash_set<uint32_t> hashes_;
+  const std::string id_prefix_;
   std::optional<ClientIds> with_incidents_;  // when the scan began
   size_t next_client_ = 0;
   SessionSlot next_slot_ = 0;

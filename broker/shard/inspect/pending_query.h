@@ -27,6 +27,7 @@ struct PendingQuery {
   size_t rows = 0;     // the scan stops at so many; 0: it only counts
   TimeMs patience_ms = 0;
   PendingPlace from = {};
+  bool counts_messages = false;  // instead of clients
 };
 
 // A client's oldest message that the query selects.
@@ -41,8 +42,9 @@ struct PendingRow {
 
 struct PendingReport {
   std::vector<PendingRow> rows;
-  uint64_t clients = 0;  // for which a message waits; after a withdrawal, one that it had to leave
-  uint64_t offline = 0;  // of those
+  uint64_t clients = 0;   // for which a message waits; after a withdrawal, one that it had to leave
+  uint64_t offline = 0;   // of those
+  uint64_t messages = 0;  // in the queues of clients, with `counts_messages`
   // Messages by the name of the rule that delays them; after a withdrawal, those that were due.
   std::map<std::string, uint64_t> delayed;
   uint64_t withdrawn = 0;            // messages

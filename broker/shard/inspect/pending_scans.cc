@@ -132,8 +132,8 @@ jobs::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::S
     }
     if (state == State::kWithdrawn || state == State::kNotQueued) return Next::kNext;
   }
-  if (!visit->rule.empty()) {
-    ++visit->delayed;
+  if (!visit->rule.empty() || scan->query.counts_messages) {
+    ++(visit->rule.empty() ? visit->messages : visit->delayed);
     return Next::kNext;
   }
   visit->row = {session->client_id(),
@@ -172,6 +172,7 @@ void PendingScans::Report(Visit* visit, Scan* scan) {
   if (visit->walk.state == jobs::QueueWalk::State::kInterrupted)
     report.unread += sessions_.Find(visit->walk.session) != nullptr ? 1 : 0;
   if (visit->delayed > 0) report.delayed[visit->rule] += visit->delayed;
+  report.messages += visit->messages;
   if (!visit->row) return;
   ++report.clients;
   report.offline += visit->row->connected ? 0 : 1;

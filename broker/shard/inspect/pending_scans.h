@@ -46,6 +46,7 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
     std::optional<PendingRow> row;
     std::string rule;       // its name; empty: the queue is a client's
     uint64_t delayed = 0;   // messages in that rule
+    uint64_t messages = 0;  // see PendingReport
     bool moved_on = false;  // it has seen a message
   };
   struct Scan {

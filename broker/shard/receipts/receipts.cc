@@ -1,6 +1,10 @@
 #include "broker/shard/receipts/receipts.h"
 
 #include <string>
+#include <utility>
+
+#include "broker/mqtt/client_codec.h"
+#include "broker/mqtt/utf8.h"
 
 namespace skein::shard::receipts {
 
@@ -49,10 +53,24 @@ mqtt::MessagePtr Receipts::Issue(const Position& position, const mqtt::Message& 
                              : MessageId(position.queue, position.sequence, message);
   env_.stats.receipts.Add(ending.outcome);
   const std::string outcome(kReceiptOutcomeNames[static_cast<size_t>(ending.outcome)]);
-  diagnostics_.commands.Add(
-      position.client_id,
-      {id, std::string(message.topic().substr(0, EventLog::kTextBytes)), outcome,
-       std::string(ending.reason), MayHaveIt(position, ending), message.received_at(), env_.now});
+  CommandOutcome command{id,
+                         std::string(message.topic().substr(0, EventLog::kTextBytes)),
+                         outcome,
+                         std::string(ending.reason),
+                         MayHaveIt(position, ending),
+                         message.received_at(),
+                         env_.now};
+  const std::string_view publish_id = mqtt::PropertiesOf(message).correlation_data;
+  if (!publish_id.empty() && publish_id.size() <= EventLog::kTextBytes &&
+      mqtt::IsUtf8(publish_id)) {
+    command.publish_id = publish_id;
+    std::string id_prefix = position.client_id.empty()
+                                ? env_.tenants.HolderOfTopic(message.topic())
+                                : std::string(tenants::HolderOf(position.client_id, {}));
+    diagnostics_.commands.Count({command.publish_id, command.topic, std::move(id_prefix)},
+                                message.received_at(), ending.outcome, env_.now);
+  }
+  diagnostics_.commands.Add(position.client_id, std::move(command));
   if (tracing_.on()) {
     const std::string why = outcome + ", id " + id;
     tracing_.NoteStep(trace::Step::kReceipt, message, {.client = position.client_id, .why = why});

@@ -26,7 +26,7 @@ OF_THE_DISK = {"members[].sync_micros", "members[].slow_disk"}
 # Lists that are sorted by the clocks of several threads.
 UNORDERED = {"events", "problems", "traces"}
 # Texts that name all parameters or fields of an operation, all methods of a path, or all kinds of problems, definitions or actions.
-ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind: one of |\S+ unknown kind '\w*'|"
+ENUMERATION = re.compile(r"there is no parameter '\w*'|(users\[\d+\]: )?unknown field '\w*'|kind: one of |\S+ unknown kind '\w*'|"
                          r"rule \d+: \w+: allowed: publish, |only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
 # Queues and connectors keep QoS 0 by default. These are the client ids of their sessions; their own objects have none.
 KEEPS_QOS0 = re.compile(r"|\$queue/.+|\$connector/[^/]+")
@@ -38,6 +38,11 @@ OPEN_WITHOUT_ROLE = "this configuration lets a user without a role or a rule use
 # A new installation has the newest cluster version, which was this one in the recorded release.
 RECORDED_VERSION = 5
 NEW_IN_FORMAT = "quotas_from_disk 1\n"
+# The recorded release refused a tenant's token all but single users. test_tenant_view.py judges what it may ask now.
+TENANT_REFUSAL = "may only manage single users of its tenant"
+OPENED_TO_TENANTS = {"POST /api/v1/user-changes", "POST /api/v1/user-import", *(f"GET /api/v1/{path}" for path in (
+    "clients", "clients/{client_id}", "clients/{client_id}/queue", "subscriptions", "problems", "events", "pending", "retained", "tenants",
+    "tenants/{name}", "streams", "streams/{name}/messages", "streams/{name}/series", "outcomes"))}
 
 
 def kind_of(value):
@@ -141,7 +146,13 @@ def expected_now(old, path):
     if isinstance(old, dict):
         if KEEPS_QOS0.fullmatch(str(old.get("client_id", ""))):
             old = old | {name: True for name in ("queue_qos0", "upgrade_qos0") if old.get(name) is False}
+        if old.get("name") == "tenant" and "allowed" in old:
+            old = old | {"allowed": old["allowed"] | dict.fromkeys(OPENED_TO_TENANTS, True)}
         return without_open_users(old)
+    if isinstance(old, str) and TENANT_REFUSAL in old:
+        return old.replace(TENANT_REFUSAL, "may only manage its tenant's users, and read its tenant's data")
+    if isinstance(old, str) and " holds 1 messages" in old:
+        return old.replace("1 messages or dead letters", "1 message or dead letter").replace("1 messages", "1 message")
     if isinstance(old, str):  # a backup's file FORMAT, or its end
         return re.sub(rf"ersion {RECORDED_VERSION}(\npartitions \d+\n)", rf"ersion {NEWEST}\1{NEW_IN_FORMAT}", old)
     if path == "nodes[].files.FORMAT":
@@ -165,11 +176,13 @@ def differences(old, new, known, path=""):
     if isinstance(old, dict) and isinstance(new, dict):
         for name in {**old, **new}:
             below = f"{path}.{name}".lstrip(".")
+            if below in OF_THE_DISK:
+                continue
             if name not in new:
                 yield f"{below}: was {shown(old[name])}, is absent"
             elif name in old:
                 yield from differences(old[name], new[name], known, below)
-            elif below in known and below not in OF_THE_DISK:
+            elif below in known:
                 yield f"{below}: was absent, is {shown(new[name])}"
     elif isinstance(old, list) and isinstance(new, list) and path.rpartition(".")[2] in UNORDERED:
         yield from differences_in_any_order(old, new, known, f"{path}[]")

@@ -245,7 +245,7 @@ def withdraw_from_a_connector(ask):
 
 
 def follow_a_publish(ask):
-    ask.each("GET pending?id=none", "DELETE pending?id=none", "GET receipt-counts?id=none&topic=unheard")
+    ask.each("GET pending?id=none", "DELETE pending?id=none", "GET receipt-counts?id=none&topic=unheard", "GET outcomes?id=none")
 
 
 def look_for_a_stream(ask):

@@ -121,6 +121,8 @@ class Comparison:
         return not self.operations.of(name) or (refused and refused[1] in self.parameters[operation])
 
     def check(self, name, send, repeatable):
+        if self.documented.of(name) in answer_forms.OPENED_TO_TENANTS and answer_forms.TENANT_REFUSAL in str(self.recording[name]["body"]):
+            return  # it could change later answers
         operation, answer = self.operations.of(name), send()
         if self.asks_for_an_addition(name):
             return

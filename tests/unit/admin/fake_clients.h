@@ -38,6 +38,9 @@ class FakeClients final : public Clients {
       const shard::inspect::ClientIds&) override {
     return evidence;
   }
+  absl::StatusOr<RememberedOutcomes> OutcomesOf(const std::string&, const std::string&) override {
+    return outcomes;
+  }
   absl::Status Kick(const std::string& client_id) override {
     kicked = client_id;
     return answer;
@@ -59,6 +62,7 @@ class FakeClients final : public Clients {
   shard::inspect::ClientIds suspects;
   shard::inspect::SuspectQuery suspects_asked;
   shard::inspect::EvidenceByClient evidence;
+  RememberedOutcomes outcomes;
   std::string kicked;
 };
 

@@ -41,6 +41,8 @@ void Import::AddUser(size_t line, User user, std::string password) {
   }
   if (settings_.tie_client_id && user.client_id.empty())
     user.client_id = tenants::OwnUserName(user.tenant, user.name);
+  if (settings_.tie_certificate && user.certificate.empty())
+    user.certificate = tenants::OwnUserName(user.tenant, user.name);
   AddTenant(&user);
   if (const absl::Status checked = Check(user); !checked.ok())
     return Refuse(line, std::string(checked.message()));
@@ -100,12 +102,14 @@ void Import::Finish() {
     Refuse(users_[i].line, absl::StrCat("the user ", auth::Quoted(users_[i].name), " is on line ",
                                         users_[i - 1].line, " already; remove one of the two"));
   }
-  absl::flat_hash_map<std::string_view, const ImportedUser*> tied;
-  for (const ImportedUser& user : users_) {
-    const std::string_view id = TiedIdOf(user.value);
-    if (id.empty()) continue;
-    const ImportedUser& first = *tied.try_emplace(id, &user).first->second;
-    if (first.name != user.name) Refuse(user.line, SecondTieText(id, first.name));
+  for (const auto& [tie_of, field] : kTieFields) {
+    absl::flat_hash_map<std::string_view, const ImportedUser*> tied;
+    for (const ImportedUser& user : users_) {
+      const std::string_view tie = tie_of(user.value);
+      if (tie.empty()) continue;
+      const ImportedUser& first = *tied.try_emplace(tie, &user).first->second;
+      if (first.name != user.name) Refuse(user.line, SecondTieText(tie, first.name, field));
+    }
   }
   if (users_.empty() && roles_.empty() && error_count_ == 0) Refuse(0, "it has no users");
 }

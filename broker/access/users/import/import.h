@@ -57,7 +57,8 @@ struct ImportSettings {
   std::string mac;
   uint32_t iterations = 0;
   std::vector<SourceFile> emqx_rules;
-  size_t max_bytes = SIZE_MAX;  // of memory for the users
+  size_t max_bytes = SIZE_MAX;   // of memory for the users
+  bool tie_certificate = false;  // a user without a certificate is tied to that with its name
 };
 
 struct ImportedUser {
