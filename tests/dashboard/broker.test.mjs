@@ -408,7 +408,7 @@ test("a token for users selects a tenant by name, and a tenant's own token has n
   await visit.close();
   const { token } = await (await broker.ask("tenants/south/tokens", "POST", "{}")).json();
   const customer = await signedIn("#/users?tenant=north", token);
-  await customer.text("south:gate");
+  await customer.page.getByRole("link", { name: "gate", exact: true }).waitFor();
   assert.doesNotMatch(await customer.page.locator("main").innerText(), /Tenant|north/);
   await customer.close();
 });

@@ -61,6 +61,24 @@ test("nor do the form of a rule, its trial and the YAML editor", async () => {
   await visit.close();
 });
 
+test("nor does the YAML editor when the other change comes between its dry run and its save", async () => {
+  await putRule("raced");
+  const visit = await open("#/definitions");
+  visit.expect(/412/);
+  await visit.page.route((url) => url.pathname.endsWith("/definition-changes") && !url.searchParams.has("dry_run"), async (route) => {
+    await putRule("raced", { delay: "4h" });
+    await route.continue();
+  });
+  await visit.page.getByRole("row", { name: /^raced/ }).getByRole("button", { name: "Edit" }).click();
+  const yaml = dialogOf(visit).getByLabel("YAML");
+  await yaml.fill(`${(await yaml.inputValue()).trimEnd()}\n    delay: 1m\n`);
+  await visit.complete({}, "Show changes");
+  await visit.complete({}, "Apply");
+  await dialogOf(visit).getByText("Somebody else has changed it").waitFor();
+  assert.equal((await stored("raced")).fields.delay, "4h");
+  await visit.close();
+});
+
 test("a rule with waiting messages is deleted from its page, after a question that counts them", async () => {
   await putRule("later", { delay: "8h" });
   for (const number of [1, 2, 3]) await publish(`later/${number}`);

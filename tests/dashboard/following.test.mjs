@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "./browser.mjs";
-import { looksRight, oneNode, press } from "./one_node.mjs";
+import { looksRight, oneNode } from "./one_node.mjs";
 
-const { device, open, publish, read } = oneNode(["receipts: [{name: commands, topics: [cmd/#]}]"]);
+const { broker, device, open, publish, read } = oneNode(["receipts: [{name: commands, topics: [cmd/#]}]"]);
 
 const outcomesOf = (visit) => visit.page.getByRole("region", { name: "Outcomes" });
 const shows = (visit, text) => outcomesOf(visit).getByText(text, { exact: true }).waitFor();
@@ -62,7 +62,7 @@ test("a fleet's outcomes add up", async () => {
   await visit.close();
 });
 
-test("a command from elsewhere is followed from the device's queue, and ends while nobody looks", async () => {
+test("a command from elsewhere is followed from the device's queue, and any tab has its outcome", async () => {
   await sleeper("gate", "cmd/gate");
   await publish("cmd/gate", "open", { id: "order-9" });
   const visit = await open("#/clients/gate");
@@ -72,20 +72,18 @@ test("a command from elsewhere is followed from the device's queue, and ends whi
   await visit.go("#/bans", "Bans");
   await device("gate");
   await until(async () => (await read("clients/gate")).commands?.length === 1, "the command is acknowledged");
-  await visit.page.reload();
-  await visit.go("#/pending?id=order-9");
-  await shows(visit, "at least 1 acknowledged");
-  await visit.text("some may be missing");
-  await press(visit, "Sign out");
-  assert.doesNotMatch(await visit.page.evaluate(() => JSON.stringify(sessionStorage)), /order-9/);
   await visit.close();
+  const other = await open("#/pending?id=order-9");
+  await shows(other, "1 acknowledged");
+  await outcomesOf(other).getByRole("row", { name: /^gate acknowledged/ }).waitFor();
+  await other.close();
 });
 
 test("the page says why there is no outcome", async () => {
   await device("lamp", "plain/lamp");
   await device("guest", "cmd/guest", { clean: true, properties: {} });
   const visit = await open("#/pending?id=unheard");
-  await visit.text("This tab has not followed this id.");
+  await visit.text("None is known.");
   await send(visit, "lamp-1", { Topic: "plain/lamp" });
   await visit.text("This topic has no receipts");
   await looksRight(visit, "command-no-receipts");
@@ -93,5 +91,18 @@ test("the page says why there is no outcome", async () => {
   await visit.text("Its subscribers give no receipts.");
   await send(visit, "nobody-1", { Topic: "cmd/nobody" });
   await shows(visit, "1 no subscriber");
+  await visit.close();
+});
+
+test("after a restart the page says that outcomes may be missing", async () => {
+  await sleeper("late", "cmd/both");
+  await device("early", "cmd/both");
+  await publish("cmd/both", "x", { id: "both-1" });
+  await until(async () => (await read("outcomes?id=both-1")).counts.acknowledged === 1, "one device has it");
+  await broker.restart();
+  await device("late");
+  const visit = await open("#/pending?id=both-1");
+  await shows(visit, "at least 1 acknowledged");
+  await visit.text("some may be missing");
   await visit.close();
 });

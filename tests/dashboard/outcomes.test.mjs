@@ -1,6 +1,9 @@
 // What the screens say about withdrawals, bans and publishes is what happens. Against a real node.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { test } from "node:test";
+import { mqtt } from "./broker.mjs";
 import { until } from "./browser.mjs";
 import { looksRight, oneNode, press } from "./one_node.mjs";
 
@@ -24,12 +27,12 @@ test("the question before a withdrawal counts the messages", async () => {
   await visit.close();
 });
 
-test("for a large fleet the question gives a lower bound, and says so", async () => {
+test("the question also counts the messages of a large fleet", async () => {
   await Promise.all(Array.from({ length: 110 }, (_, number) => sleeper(`herd-${number}`, "herd/cmd")));
   for (const id of ["one", "one", "other"]) await publish("herd/cmd", "x", { id });
   const visit = await open("#/pending?id=one");
   await press(visit, "Withdraw from all");
-  await visit.text(/Withdraw at least 2[01]\d messages from 110 clients\?/);
+  await visit.text("Withdraw 220 messages from 110 clients?");
   await visit.complete({}, "Withdraw from all");
   await visit.text("Withdrew 220 messages.");
   await visit.close();
@@ -148,6 +151,21 @@ test("Explain knows of bans, and counts a group as one receiver", async () => {
   await visit.close();
 });
 
+test("Explain knows that a client's last address is banned", async () => {
+  const client = new mqtt.MqttClient(() => connect({ port: broker.port(0), host: "127.0.0.1", localAddress: "127.0.9.1" }),
+    { clientId: "far", clean: false, reconnectPeriod: 0 });
+  await once(client, "connect");
+  await client.endAsync();
+  await call("POST", "bans", { address: "127.0.9.0/24" });
+  const visit = await open("#/explain?topic=work/1&client=far");
+  await visit.text("Show the ban of 127.0.9.0/24");
+  assert.equal(await visit.page.getByText("may publish here").count(), 0);
+  await looksRight(visit, "explain-banned-address");
+  await call("DELETE", "bans?address=127.0.9.0/24");
+  await visit.text("may publish here");
+  await visit.close();
+});
+
 test("a ban that was lifted is no longer a problem", async () => {
   await call("POST", "bans", { client_id: "pardoned" });
   await assert.rejects(device("pardoned"));
@@ -170,11 +188,13 @@ test("a double click starts one trace", async () => {
   await visit.close();
 });
 
-test("the filters Node and Listener say that they leave out offline clients", async () => {
+test("the filters Node and Listener select offline clients by their last connection", async () => {
   await sleeper("away");
   const visit = await open("#/clients?search=away");
   await visit.text("last on mq-0, devices");
-  await visit.page.getByLabel("Listener").fill("devices");
-  await visit.text("Node and Listener select only connected clients.");
+  await visit.page.getByLabel("Listener").fill("web");
+  await visit.text("No session matches.");
+  await visit.go("#/clients?search=away&listener=devices&node=mq-0");
+  await visit.text("last on mq-0, devices");
   await visit.close();
 });

@@ -10,7 +10,7 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 in_browser=(page broker fleet sign_on queues definitions tenants device_page stored_messages commands online_page formats history
-  editing outcomes live_lists streams following full_queues)
+  editing outcomes live_lists streams following full_queues customer)
 if [[ $1 == --no-browser ]]; then in_browser=() && shift; fi
 build=$(cd "$1" && pwd)
 result=$2

@@ -395,7 +395,7 @@ test("the node's messages become sentences that name pages", () => {
     ["ack_deadline: got 'soon'", "In ack_deadline: got 'soon'."],
     ["connectors 'hot': select: line 1, column 8: no such column: t", "In the SQL, line 1, column 8: no such column: t."],
     ["sql, table: exactly one of them is needed", "Give either sql or table."],
-    ["streams/log holds 1 messages, which would be lost; use --force", "The definition streams/log holds 1 message, which would be lost."],
+    ["streams/log holds 1 message, which would be lost; use --force", "The definition streams/log holds 1 message, which would be lost."],
     ["there is no such tenant; see `skeinmqctl tenants add`", "There is no such tenant; add it under Tenants."],
     ["To see the last error, run: skeinmqctl connectors show crm", "To see the last error, open its page."],
     ["run `skeinmqctl cluster finalize`", "Run `skeinmqctl cluster finalize`."],

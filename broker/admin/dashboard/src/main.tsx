@@ -4,7 +4,6 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, renewTokensWith, setToken, token } from "./lib/api";
 import type { Caller } from "./lib/api_types";
 import { allows, CallerContext } from "./lib/caller";
-import { forgetCommands } from "./lib/commands";
 import { lacksPast, NO_HISTORY, remember, type History } from "./lib/history";
 import { endSignOn, finishSignOn, forgetSignOn, renewToken } from "./lib/oidc";
 import { EVERY_MS, usePoll } from "./lib/poll";
@@ -109,7 +108,9 @@ function Forbidden({ caller }: { caller: Caller }) {
   return (
     <>
       <Title>Not allowed</Title>
-      <Empty>The token {caller.name} has the role {caller.role}, which does not allow this screen.</Empty>
+      <Empty>
+        {caller.tenant ? "A tenant's token" : `The token ${caller.name} has the role ${caller.role}, which`} does not allow this screen.
+      </Empty>
     </>
   );
 }
@@ -136,9 +137,11 @@ function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) 
   const { history, error } = useHistory(allows(caller, "GET overview"), asked.screen === "overview");
   // A token that manages only users begins with those.
   const shown = asked.screen === "overview" ? screensOf(caller)[0]?.[0] ?? "overview" : asked.screen;
-  // Only a tenant's own token cannot read roles. It sees its tenant, whatever the address selects.
-  const route = { ...asked, screen: shown, tenant: allows(caller, "GET roles") ? asked.tenant : "" };
-  const needs = SCREENS.find(([screen]) => screen === route.screen)?.[2] ?? "GET overview";
+  // A tenant's own token sees its tenant, whatever the address selects.
+  const own = caller?.tenant;
+  const route = { ...asked, screen: shown, tenant: own ?? asked.tenant, id: own && shown === "tenants" ? own : asked.id };
+  const known = SCREENS.some(([screen]) => screen === shown);
+  const allowed = known ? screensOf(caller).some(([screen]) => screen === shown) : allows(caller, "GET overview");
   const main = useRef<HTMLElement>(null);
   const place = `${route.screen} ${route.id ?? ""}`;
   const first = useRef(true);
@@ -157,7 +160,7 @@ function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) 
           {!caller && (noCaller ? <Problem error={noCaller} /> : <Loading />)}
           {caller && (
             <TenantSelector route={route}>
-              {allows(caller, needs) ? <Screen route={route} history={history} error={error} /> : <Forbidden caller={caller} />}
+              {allowed ? <Screen route={route} history={history} error={error} /> : <Forbidden caller={caller} />}
             </TenantSelector>
           )}
         </CallerContext.Provider>
@@ -180,7 +183,6 @@ function App({ refusal }: { refusal: string | null }) {
   };
   const signOut = () => {
     setToken("");
-    forgetCommands();
     setSignedIn(false);
     setWanted("");
     void endSignOn();

@@ -145,13 +145,6 @@ export function ask<R extends ApiRequest, Parameters extends ParametersOf<R>, Bo
   return sendWithToken(request, options);
 }
 
-// The text that Prometheus reads, of the node that served the page.
-export async function readMetrics(signal: AbortSignal): Promise<string> {
-  const response = await fetchWith(token(), `${ROOT}metrics`, { signal });
-  if (!response.ok) throw await errorOf(response);
-  return response.text();
-}
-
 // Returns the body that `request` declares for an error with this status. Undefined for any other error.
 export function bodyOfError<R extends ApiRequest, Status extends number>(_request: R, status: Status, error: unknown) {
   return (error instanceof ApiError && error.status === status ? error.body ?? {} : undefined) as AnswerOf<R, Status> | undefined;

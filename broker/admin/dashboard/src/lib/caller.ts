@@ -10,6 +10,9 @@ export function allows(caller: Caller | null, request: ApiRequest): boolean {
   return caller?.allowed.includes(request.replace(" ", " /api/v1/")) ?? false;
 }
 
+// True for a tenant's own token. It is told nothing about nodes, listeners and definitions.
+export const useIsCustomer = () => Boolean(useContext(CallerContext)?.tenant);
+
 export function useAllowed(request: ApiRequest): boolean {
   return allows(useContext(CallerContext), request);
 }

@@ -4,8 +4,6 @@ import type { Pending, QueuedMessage } from "./api_types";
 import { plural } from "./format";
 import { asText, bestView, decodeBase64 } from "./payload";
 
-const MAX_REQUESTS = 100; // for one count
-
 export interface Query {
   id: string;
   filter: string;
@@ -19,11 +17,12 @@ export function publishIdOf(message: QueuedMessage): string {
 }
 
 async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
-  const sum = { waiting: 0, offline: 0, delayed: 0, withdrawn: 0, unread: 0, silent: [] as string[], other: "" };
+  const sum = { waiting: 0, offline: 0, messages: 0, delayed: 0, withdrawn: 0, unread: 0, silent: [] as string[], other: "" };
   let cursor = "";
   do {
     const page = await read(cursor);
     for (const figure of ["waiting", "offline", "withdrawn", "unread"] as const) sum[figure] += page[figure];
+    sum.messages += page.queued_messages ?? 0;
     for (const messages of Object.values(page.delayed ?? {})) sum.delayed += messages;
     sum.silent = [...new Set([...sum.silent, ...page.silent_nodes])];
     sum.other = page.other_topic ?? sum.other;
@@ -35,35 +34,11 @@ async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
 export const readTotals = (query: Query, signal: AbortSignal) =>
   sumOfPages((cursor) => ask("GET pending", { parameters: { ...query, cursor, limit: 0 }, signal }));
 
-// The API counts clients, so their queues are read. Beyond MAX_REQUESTS, a client counts as one message, and `exact` is false.
+// The node counts either clients or messages. `exact` is false if a queue was left out.
 export async function countMessages(query: Query, signal: AbortSignal) {
-  const totals = await readTotals(query, signal);
-  const counts: number[] = [];
-  let [requests, cutOff] = [0, false];
-  const countQueue = async (client_id: string) => {
-    let [found, cursor] = [0, ""];
-    do {
-      requests += 1;
-      const parameters = { client_id, filter: query.filter, limit: 100, cursor };
-      const page = await ask("GET clients/{client_id}/queue", { parameters, signal });
-      found += page.messages.filter((each) => !query.id || publishIdOf(each) === query.id).length;
-      cursor = page.next ?? "";
-    } while (cursor && requests < MAX_REQUESTS);
-    cutOff ||= cursor !== "";
-    return Math.max(found, 1);
-  };
-  let cursor = "";
-  do {
-    requests += 1;
-    const page = await ask("GET pending", { parameters: { ...query, cursor, limit: MAX_REQUESTS }, signal });
-    for (const { client_id } of page.clients) {
-      if (requests < MAX_REQUESTS) counts.push(await countQueue(client_id));
-    }
-    cursor = page.next ?? "";
-  } while (cursor && requests < MAX_REQUESTS);
-  const uncounted = Math.max(0, totals.waiting - counts.length);
-  const messages = counts.reduce((sum, each) => sum + each, uncounted + totals.delayed);
-  return { ...totals, messages, exact: !cutOff && uncounted + totals.unread + totals.silent.length === 0 };
+  const { waiting, offline } = await readTotals(query, signal);
+  const sum = await sumOfPages((cursor) => ask("GET pending", { parameters: { ...query, cursor, count_messages: true }, signal }));
+  return { ...sum, waiting, offline, messages: sum.messages + sum.delayed, exact: sum.unread + sum.silent.length === 0 };
 }
 
 // force: also from offline clients that were sent the message. Returns what was done, in words.

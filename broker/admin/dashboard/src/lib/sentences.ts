@@ -9,8 +9,6 @@ const REWORDINGS: [RegExp, string][] = [
   [/^[a-z]+ '[^']+': (\w+): /, "in $1: "],
   [/^([a-z]+[_/.[][^\s:]*): /, "in $1: "], // a name, which must keep its case
   [/^(?:connectors|checks|queues|receipts|stamps|formats|streams)\/\S+ /, "the definition $&"],
-  [/\b1 messages or dead letters/, "1 message or dead letter"],
-  [/\b1 messages\b/, "1 message"],
   [/(?:; let them drain, or|; name that owner, or|, or|;) use --force$/, ""], // the dialog offers it
   [/--force \(force=true\)/, "a second Withdraw"],
   [/see `skeinmqctl tenants add`/, "add it under Tenants"],

@@ -1,5 +1,5 @@
 // One check: what it requires, how often it has failed, and which clients fail it.
-import { ask, readMetrics } from "../lib/api";
+import { ask } from "../lib/api";
 import { useAllowed } from "../lib/caller";
 import { listOf } from "../lib/definitions";
 import { count } from "../lib/format";
@@ -10,18 +10,6 @@ import { Below } from "../ui/table";
 import { DeleteDefinition } from "./definition_dialog";
 import { EditDefinition } from "./definitions";
 import { ProblemTable, useProblems } from "./problems";
-
-const METRICS_EVERY_MS = 15_000; // a large node takes long to list them
-
-// Only the metrics have this number, and each node has its own.
-function Failures({ name }: { name: string }) {
-  const { data, error } = usePoll("failures", async (signal) => {
-    const lines = (await readMetrics(signal)).split("\n")
-      .filter((line) => line.startsWith("skeinmq_check_failures_total{") && line.includes(`check="${name}"`));
-    return lines.length > 0 ? lines.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0) : null;
-  }, METRICS_EVERY_MS, false);
-  return <>{count(data)}<Below>{error ? "the metrics cannot be read" : "only on the node that serves this page"}</Below></>;
-}
 
 function FailingClients({ name }: { name: string }) {
   const { data, error } = useProblems({ limit: 1_000 });
@@ -56,6 +44,7 @@ export function CheckScreen({ name }: { name: string }) {
       <a class="back" href={hashOf("rules")}>All rules</a>
       <Title aside={actions}><span class="mono break">{name}</span></Title>
       <Problem error={error} />
+      <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
       {data && !check && <Empty>There is no check of this name.</Empty>}
       {check && (
@@ -64,7 +53,7 @@ export function CheckScreen({ name }: { name: string }) {
             <Facts
               rows={[
                 ["State", <Pill key="state">{check.state}</Pill>],
-                ["Failed messages", <Failures key="failures" name={name} />],
+                ["Failed messages", <>{count(check.failures)}<Below>on all nodes, since each started</Below></>],
                 ["Messages on", fields ? listOf(fields.topics).map((topic) => <p key={topic} class="mono">{topic}</p>) : "see its file"],
                 ["A message that fails is", !fields ? "see its file" : fields.action === "count" ? "counted and delivered" : "refused"],
               ]}

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { ask } from "../lib/api";
 import type { ClientDetail, LastSeen, Problem as ClientProblem, Subscription } from "../lib/api_types";
 import { isByBan, useBans, withoutLifted } from "../lib/bans";
-import { useAllowed } from "../lib/caller";
+import { useAllowed, useIsCustomer } from "../lib/caller";
 import { readClient, type Reading } from "../lib/clients";
 import { commandTopic } from "../lib/device_topics";
 import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
@@ -28,7 +28,16 @@ import { ClientQueue, DeleteSession } from "./session_queue";
 
 const EVENTS = 20;
 
+type Fact = [string, ComponentChildren];
+
+// Returns the rows about nodes and listeners, or none for a tenant's token.
+function useOfCluster(): (...rows: Fact[]) => Fact[] {
+  const customer = useIsCustomer();
+  return (...rows) => (customer ? [] : rows);
+}
+
 function LastSeenPanel({ seen }: { seen: LastSeen }) {
+  const ofCluster = useOfCluster();
   // Of a connection that ended with its node only the beginning, and the time when its end was noticed, are known.
   const exact = <>{moment(seen.at)}<Below>{ago(seen.at)}</Below></>;
   return (
@@ -38,8 +47,7 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
           ["Last seen", seen.reason === "node_lost" ? `before ${moment(seen.disconnected_at)}` : exact],
           ["Why it left", <>{endReason(seen.reason)}<Below>{seen.detail !== seen.reason && seen.detail}</Below></>],
           ["Last address", <span key="address" class="mono">{seen.address ?? "–"}</span>],
-          ["Last node", seen.node ?? "–"],
-          ["Last listener", seen.listener ?? "–"],
+          ...ofCluster(["Last node", seen.node ?? "–"], ["Last listener", seen.listener ?? "–"]),
           ["Last user", <OwnUser key="user" name={seen.username ?? "–"} />],
           ["Had connected", moment(seen.connected_at)],
           ["Offline since", moment(seen.disconnected_at)],
@@ -50,11 +58,12 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
 }
 
 function FactsOf({ client }: { client: ClientDetail }) {
-  const connection: [string, ComponentChildren][] = [
-    ["Connected to", client.node ?? "–"],
+  const ofCluster = useOfCluster();
+  const connection: Fact[] = [
+    ...ofCluster(["Connected to", client.node ?? "–"]),
     ["Since", moment(client.connected_at)],
     ["Address", <span key="address" class="mono">{client.address ?? "–"}</span>],
-    ["Listener", client.listener ?? "–"],
+    ...ofCluster(["Listener", client.listener ?? "–"]),
     ["Keep alive", client.keep_alive_seconds ? duration(client.keep_alive_seconds) : "none"],
   ];
   return (
@@ -65,7 +74,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
         ["User", <OwnUser key="user" name={client.username ?? "–"} />],
         ["MQTT", client.protocol_version ?? "–"],
         ["Session", client.durable ? "durable" : "transient"],
-        [client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"],
+        ...ofCluster([client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"]),
         ["Session ends", expiry(client.session_expiry_seconds)],
         ["Queued", `${count(client.queued_messages)} (${bytes(client.queued_bytes)})`],
         ["Queues QoS 0", client.queue_qos0 ? "yes" : "no"],
@@ -85,7 +94,10 @@ function optionsOf(row: Subscription): string {
   return found.join(", ") || "–";
 }
 
-const liveHash = (filter: string) => hashOf("live", null, { filter: filter.replace(/^\$share\/[^/]+\//, "") });
+function FilterLink({ filter }: { filter: string }) {
+  const href = hashOf(useIsCustomer() ? "retained" : "live", null, { filter: filter.replace(/^\$share\/[^/]+\//, "") });
+  return <a href={href}><OwnTopic name={filter} /></a>;
+}
 
 function Subscriptions({ rows }: { rows: Subscription[] }) {
   if (rows.length === 0) return <Empty>It subscribes to nothing.</Empty>;
@@ -101,7 +113,7 @@ function Subscriptions({ rows }: { rows: Subscription[] }) {
         <tbody>
           {rows.map((row) => (
             <tr key={`${row.share ?? ""} ${row.filter}`}>
-              <th scope="row" class="mono"><a href={liveHash(row.filter)}><OwnTopic name={row.filter} /></a></th>
+              <th scope="row" class="mono"><FilterLink filter={row.filter} /></th>
               <td class="number">{row.qos}</td>
               <td><OwnGroup name={row.share || "–"} /></td>
               <td class="wide">{optionsOf(row)}</td>
@@ -161,13 +173,15 @@ function DeadLettersLink({ id, problem: { kind, rule } }: { id: string; problem:
 
 function Related({ id, username, problems = [] }: { id: string; username?: string | null; problems?: ClientProblem[] }) {
   const mayWatch = useAllowed("GET topics");
+  const explain = hashOf("explain", null, { client: id, username: username ?? "", tenant: tenantOfId(id) });
+  const mayExplain = useAllowed("GET explain");
   return (
     <p class="row links">
       {problems.map((problem) => <DeadLettersLink key={problem.kind} id={id} problem={problem} />)}
       {username && <UserLink name={username} />}
       {username && <a href={hashOf("clients", null, { username })}>Clients of this user</a>}
       {mayWatch && <a href={hashOf("live", null, { client: id })}>Watch what it publishes</a>}
-      <a href={hashOf("explain", null, { client: id, username: username ?? "", tenant: tenantOfId(id) })}>May it publish or subscribe?</a>
+      {mayExplain && <a href={explain}>May it publish or subscribe?</a>}
     </p>
   );
 }

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ApiError, ask } from "../lib/api";
 import type { Stream } from "../lib/api_types";
+import { useIsCustomer } from "../lib/caller";
 import { filtersInStream } from "../lib/device_topics";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
@@ -12,6 +13,7 @@ import { StreamPast } from "./stream_past";
 // names: as the device knows them. prefix: of its tenant's topics. It shows nothing while no stream is declared.
 export function History({ names, prefix }: { names: string[]; prefix: string }) {
   const tenant = useTenant();
+  const customer = useIsCustomer();
   const [chosen, setChosen] = useState("");
   // The device's name can stand at several levels, so each guess is tried.
   const { data, error } = usePoll(`streams of ${prefix} ${names.join(" ")}`, async (signal) => {
@@ -33,7 +35,7 @@ export function History({ names, prefix }: { names: string[]; prefix: string }) 
     <section class="stack past" aria-label="History">
       <div class="row row-apart">
         <h2>History</h2>
-        {shown && <a class="small" href={hashOf("streams", shown.stream.name)}>Stream {shown.stream.name}</a>}
+        {shown && !customer && <a class="small" href={hashOf("streams", shown.stream.name)}>Stream {shown.stream.name}</a>}
       </div>
       <Problem error={error} />
       {data && !shown && <Empty>No stream has a topic with its client id or user name in the place of a wildcard.</Empty>}

@@ -1,6 +1,7 @@
 // Sessions and connections of the whole cluster: filters, pages, and the way to one of them.
 import { ask } from "../lib/api";
 import type { Client } from "../lib/api_types";
+import { useIsCustomer } from "../lib/caller";
 import { ago, bytes, count } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { endReason } from "../lib/reasons";
@@ -65,21 +66,24 @@ function MatchingProblems({ search }: { search: string }) {
 function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
   const tenant = useTenant();
   const query = route.query;
+  const seesNodes = !useIsCustomer();
   const set = (name: string) => (value: string) => replaceQuery(route, { ...query, [name]: value });
   return (
     <form class="filters" role="search" aria-label="Clients" onSubmit={(event) => event.preventDefault()}>
       <Field id="search" label="Id, user or address" value={query.search ?? ""} onInput={set("search")} mono />
       {query.prefix && <Field id="prefix" label="Client id begins with" value={query.prefix} onInput={set("prefix")} mono />}
       {query.username && <Field id="username" label="Exactly this user" value={tenant.ownUser(query.username)} onInput={set("username")} />}
-      <Field id="listener" label="Listener" value={query.listener ?? ""} onInput={set("listener")} />
+      {seesNodes && <Field id="listener" label="Listener" value={query.listener ?? ""} onInput={set("listener")} />}
       <Choice
         id="connected" label="State" value={query.connected ?? ""} onInput={set("connected")}
         options={[["", "All"], ["true", "Connected"], ["false", "Offline"]]}
       />
-      <Choice
-        id="node" label="Node" value={query.node ?? ""} onInput={set("node")}
-        options={[["", "All"], ...nodes.map((node): [string, string] => [node, node])]}
-      />
+      {seesNodes && (
+        <Choice
+          id="node" label="Node" value={query.node ?? ""} onInput={set("node")}
+          options={[["", "All"], ...nodes.map((node): [string, string] => [node, node])]}
+        />
+      )}
       <Choice id="order" label="Sort by" value={query.order ?? ""} onInput={set("order")} options={ORDERS} />
     </form>
   );
@@ -94,6 +98,7 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
   const prefix = tenant.wholeId(begins) || tenant.idPrefix;
   const parameters = {
     search, prefix, username: tenant.wholeUser(username), listener, node, limit: PAGE, cursor,
+    by_last_connection: node || listener ? true : undefined,
     order: optionOf(ORDERS, order) || undefined, connected: connected ? connected === "true" : undefined,
   };
   const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask("GET clients", { parameters, signal }), 2_000);
@@ -102,7 +107,6 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
     <>
       <Title>Clients</Title>
       <Filters route={route} nodes={nodes} />
-      {(node || listener) && connected !== "true" && <p class="quiet">Node and Listener select only connected clients.</p>}
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}

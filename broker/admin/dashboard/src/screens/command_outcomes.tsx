@@ -1,17 +1,17 @@
 // What became of commands: the latest ones of a client, and one command by its id.
 import { ask } from "../lib/api";
-import type { CommandOutcome } from "../lib/api_types";
+import type { ClientOutcome, CommandOutcome } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
-import { readClient } from "../lib/clients";
-import { commandOfMessage, countOutcomes, findCommand, MAX_CLIENTS, noteOutcomes, outcomesOf, type Command } from "../lib/commands";
 import { count, moment } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import { OwnTopic } from "../ui/own_names";
 import { Empty, Pill, Problem, Silent, type Tone } from "../ui/parts";
 import { Below, ClientLink, NameLink, Table, type Column } from "../ui/table";
 
 const EVERY_MS = 2_000;
+const ROWS = 50;
 const TONES: Record<string, Tone> = { acknowledged: "good", withdrawn: "plain" };
 
 const wordsOf = (outcome: string) => outcome.replace("_", " ");
@@ -26,8 +26,8 @@ function Outcome({ row: { outcome, reason, sent } }: { row: CommandOutcome }) {
 }
 
 function CommandLink({ row }: { row: CommandOutcome }) {
-  const command = commandOfMessage(row.id);
-  return <>{command && <NameLink href={hashOf("pending", null, { id: command.id })} name={command.id} />}<Below>receipt {row.id}</Below></>;
+  const id = row.publish_id;
+  return <>{id && <NameLink href={hashOf("pending", null, { id })} name={id} />}<Below>receipt {row.id}</Below></>;
 }
 
 const RECENT_COLUMNS: Column<CommandOutcome>[] = [
@@ -49,18 +49,12 @@ export function RecentCommands({ commands = [] }: { commands?: CommandOutcome[] 
   );
 }
 
-type Ended = CommandOutcome & { client_id: string };
-
-const ENDED_COLUMNS: Column<Ended>[] = [
+const ENDED_COLUMNS: Column<ClientOutcome>[] = [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
   { title: "Outcome", cell: (row) => <Outcome row={row} /> },
+  { title: "Topic", wide: true, class: "words", cell: (row) => <span class="mono break"><OwnTopic name={row.topic} /></span> },
   { title: "Ended", class: "nowrap", cell: (row) => moment(row.time) },
 ];
-
-async function lookUpOutcomes({ id, messages }: Command, signal: AbortSignal): Promise<void> {
-  const clients = await Promise.all(messages.filter((each) => !each.ended).map((each) => readClient(each.client_id, signal)));
-  noteOutcomes(id, clients.flatMap((client) => client.commands ?? []));
-}
 
 function NoReceipts({ topic }: { topic: string }) {
   const { data } = usePoll(`receipts ${topic}`, (signal) => ask("GET explain", { parameters: { topic }, signal }), 10_000, false);
@@ -75,49 +69,35 @@ function NoReceipts({ topic }: { topic: string }) {
   );
 }
 
-// A client's outcome may be one that no count has seen, so each figure is the larger of the two.
-function Totals({ command, ended }: { command: Command; ended: Ended[] }) {
-  const totals = outcomesOf(command);
-  for (const { outcome } of ended) {
-    totals[outcome] = Math.max(totals[outcome] ?? 0, ended.filter((each) => each.outcome === outcome).length);
-  }
-  return (
-    <div class="row">
-      {Object.entries(totals).map(([outcome, many]) => (
-        <Pill key={outcome} tone={TONES[outcome] ?? "bad"}>{`${command.whole ? "" : "at least "}${count(many)} ${wordsOf(outcome)}`}</Pill>
-      ))}
-      {Object.keys(totals).length === 0 && <span class="quiet">None is known yet.</span>}
-    </div>
-  );
-}
-
-export function CommandOutcomes({ id }: { id: string }) {
-  const mayCount = useAllowed("GET receipt-counts");
-  const { data: silent, error } = usePoll(`outcomes ${id}`, async (signal) => {
-    const known = findCommand(id);
-    return known && (await Promise.all([mayCount ? countOutcomes(known, signal) : [], lookUpOutcomes(known, signal)]))[0];
-  }, EVERY_MS);
-  const command = findCommand(id);
-  const ended = command?.messages.flatMap(({ client_id, ended: outcome }) => (outcome ? [{ ...outcome, client_id }] : [])) ?? [];
+// topic: of the publish, if this page has just sent it.
+export function CommandOutcomes({ id, topic }: { id: string; topic?: string }) {
+  const parameters = { id, tenant: useTenant().name, limit: ROWS };
+  const mayExplain = useAllowed("GET explain");
+  const { data, error } = usePoll(`outcomes ${id}`, (signal) => ask("GET outcomes", { parameters, signal }), EVERY_MS);
+  const counts = Object.entries(data?.counts ?? {});
   return (
     <section class="stack" aria-label="Outcomes">
-      <h2>Outcomes{command && <> on <span class="mono break"><OwnTopic name={command.topic} /></span></>}</h2>
+      <h2>Outcomes{topic && <> on <span class="mono break"><OwnTopic name={topic} /></span></>}</h2>
       <Problem error={error} />
-      {!command && <p class="quiet">This tab has not followed this id. A client's page has the outcomes of its latest commands.</p>}
-      {command && (
+      <Silent nodes={data?.silent_nodes} />
+      {topic && mayExplain && <NoReceipts topic={topic} />}
+      {data && counts.length === 0 && (
+        <p class="quiet">None is known. Outcomes need a topic with receipts, and a node forgets them when it restarts.</p>
+      )}
+      {data && counts.length > 0 && (
         <>
-          <Silent nodes={silent ?? []} />
-          <NoReceipts topic={command.topic} />
-          <Totals command={command} ended={ended} />
-          {!command.whole && (
-            <p class="quiet">
-              Outcomes are counted only while this page is shown, so some may be missing. They are also looked up for the
-              first {MAX_CLIENTS} clients that were seen waiting.
-            </p>
-          )}
-          {ended.length > 0 && <Table cards label="Ended" columns={ENDED_COLUMNS} rows={ended} keyOf={(row) => row.id} />}
+          <div class="row">
+            {counts.map(([outcome, many]) => (
+              <Pill key={outcome} tone={TONES[outcome] ?? "bad"}>
+                {`${data.complete ? "" : "at least "}${count(many)} ${wordsOf(outcome)}`}
+              </Pill>
+            ))}
+          </div>
+          {!data.complete && <p class="quiet">A node is silent or has forgotten older outcomes, so some may be missing.</p>}
         </>
       )}
+      {!!data?.clients.length && <Table cards label="Ended" columns={ENDED_COLUMNS} rows={data.clients} keyOf={(row) => row.id} />}
+      {data?.clients.length === ROWS && <p class="quiet">These are the first {ROWS}. Failures come first.</p>}
     </section>
   );
 }

@@ -43,15 +43,15 @@ function Editor({ stored, close, saved }: { stored?: Definition; close: () => vo
   const [force, setForce] = useState(false);
   const [shown, setShown] = useState<DefinitionChanges & { text: string; force: boolean }>();
   const current = shown?.text === text && shown.force === force ? shown : undefined;
-  const send = (dryRun: boolean) => ask(CHANGE, { parameters: { dry_run: dryRun, force }, body: { document: text, source: "line" } });
+  const body = { document: text, source: "line" };
   const submit = async () => {
-    const planned = await send(true);
-    // A document has no revision, so the dry run has to show that the entry is still the one that was opened.
+    const planned = await ask(CHANGE, { parameters: { dry_run: true, force }, body });
+    // The dry run shows whether the entry is still the one that was opened, and its revision keeps it so.
     const own = planned.changes.find(({ kind, name }) => kind === stored?.kind && name === stored.name);
     if (own && own.before !== stored?.yaml) throw new Error(CHANGED_MEANWHILE);
     setShown({ ...planned, text, force });
     if (!current?.changes.length || JSON.stringify(planned.changes) !== JSON.stringify(current.changes)) return null;
-    const outcome = await send(false);
+    const outcome = await ask(CHANGE, { parameters: { force }, body, revision: planned.base_revision });
     saved();
     return outcomeText(`Applied ${plural(outcome.changes.length, "change")}.`, outcome);
   };

@@ -1,6 +1,6 @@
 // The log of connects, disconnects, refused clients and dropped messages, as it comes.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ask } from "../lib/api";
+import { ApiError, ask } from "../lib/api";
 import type { Event as BrokerEvent } from "../lib/api_types";
 import { compareTimes, moment } from "../lib/format";
 import { EVERY_MS, usePoll, useSettled } from "../lib/poll";
@@ -23,7 +23,7 @@ const TONES: Record<string, Tone> = {
   refused: "bad", dropped: "bad", refusing: "bad", "publish denied": "bad", "subscribe denied": "bad", problem: "bad", connected: "good",
 };
 
-const keyOf = (event: BrokerEvent) => `${event.node}:${event.id}`;
+const keyOf = (event: BrokerEvent) => `${event.node}:${event.id}:${event.kind}:${event.client_id}`;
 
 // Newest first, each once.
 export function merge(old: BrokerEvent[], fresh: BrokerEvent[]): BrokerEvent[] {
@@ -49,7 +49,7 @@ const COLUMNS: Column<BrokerEvent>[] = [
     cell: (event) => (
       <>
         <span class="mono">{event.address || "–"}</span>
-        <Below>{event.listener && `${event.listener}, `}logged by {event.node}</Below>
+        <Below>{event.node && `${event.listener ? `${event.listener}, ` : ""}logged by ${event.node}`}</Below>
       </>
     ),
   },
@@ -76,7 +76,10 @@ export function EventsScreen({ route }: { route: Route }) {
     if (paused && after.current) return { silent_nodes: [] }; // a new filter is read once
     const names = { tenant: tenant.name, client_id: tenant.wholeId(client), username: tenant.wholeUser(username) };
     const parameters = { after: after.current, kind: optionOf(KINDS, kind) || undefined, ...names };
-    const answer = await ask("GET events", { parameters, signal });
+    const answer = await ask("GET events", { parameters, signal }).catch((failure: unknown) => {
+      if (failure instanceof ApiError && failure.status === 400) after.current = ""; // a tenant's cursor ends with its node
+      throw failure;
+    });
     if (signal.aborted) return null;
     after.current = answer.last;
     setEvents((old) => merge(old, answer.events));

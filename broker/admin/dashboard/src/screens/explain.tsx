@@ -118,6 +118,14 @@ function Result({ query: { topic = "", client, username, action, payload } }: { 
   const user = username || (data.publisher ?? data.subscriber)?.username;
   const ban = banOfClient(bans, client ?? "", user);
   if (ban) return <Banned ban={ban} action={data.publisher ? "publish" : "subscribe"} />;
+  if (data.banned_address) {
+    return (
+      <div class="notice notice-bad" role="status">
+        The last address of <ClientLink id={client ?? ""} /> is banned, so it cannot connect from there.{" "}
+        <a href={hashOf("bans", null, { text: data.banned_address, tenant: "" })}>Show the ban of {data.banned_address}</a>
+      </div>
+    );
+  }
   const problems = withoutLifted(data.problems ?? [], bans, client ?? "", user);
   const keyOf = (row: Receiver) => `${row.client_id} ${row.node} ${row.share} ${row.filter}`;
   return (

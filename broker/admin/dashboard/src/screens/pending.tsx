@@ -2,7 +2,6 @@
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { PendingClient } from "../lib/api_types";
-import { noteWaiting } from "../lib/commands";
 import { count, moment, plural } from "../lib/format";
 import { countMessages, readTotals, withdrawFromAll, type Query } from "../lib/pending";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
@@ -33,7 +32,6 @@ async function readClients(query: Query, cursor: string, signal: AbortSignal) {
     page = await ask("GET pending", { parameters: { ...query, cursor: page.next, limit: PAGE }, signal });
   }
   page.clients.sort((a, b) => a.client_id.localeCompare(b.client_id, "en", { numeric: true }));
-  if (query.id) noteWaiting(query.id, page.clients);
   return page;
 }
 
@@ -132,7 +130,7 @@ export function PendingScreen({ route }: { route: Route }) {
           onInput={(value) => replaceQuery(route, { id, filter: tenant.wholeTopic(value) })}
         />
       </form>
-      {query.id && <><CommandOutcomes id={query.id} /><h2>Waiting</h2></>}
+      {query.id && <><CommandOutcomes id={query.id} topic={route.query.topic} /><h2>Waiting</h2></>}
       {query.id || query.filter
         ? <Progress key={JSON.stringify(query)} query={query} />
         : <Empty>Enter the id of a publish or a topic filter, to see which queues still hold that message.</Empty>}

@@ -2,6 +2,7 @@
 import { ask } from "../lib/api";
 import type { ClientProblems, Problem as ClientProblem } from "../lib/api_types";
 import { isByBan, useBans, withoutLifted } from "../lib/bans";
+import { useAllowed } from "../lib/caller";
 import { count, moment, plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { PROBLEM_KINDS } from "../lib/reasons";
@@ -33,11 +34,12 @@ function explainHash(client: string, username: string, { action, topic }: Client
 }
 
 export function ProblemSentences({ id, username, problems }: { id: string; username?: string | null; problems: ClientProblem[] }) {
+  const mayExplain = useAllowed("GET explain");
   if (problems.length === 0) return null;
   return (
     <ul class="notice notice-bad diagnosis" aria-label="What is wrong">
       {problems.map((problem) => {
-        const explain = explainHash(id, username ?? "", problem);
+        const explain = mayExplain && explainHash(id, username ?? "", problem);
         return (
           <li key={problem.kind}>
             <p>{withPages(problem.text)}</p>

@@ -1,7 +1,6 @@
 // Publishes a message. One with an id leads to the screen Pending, which follows it.
 import { useState } from "preact/hooks";
 import { ask, isUnconfirmed } from "../lib/api";
-import { beginCommand } from "../lib/commands";
 import { plural } from "../lib/format";
 import { countReceivers } from "../lib/receivers";
 import { hashOf } from "../lib/route";
@@ -48,14 +47,13 @@ export function PublishForm({ to, close, command, retained = false }: Props) {
     const body = { topic: tenant.wholeTopic(topic), payload, qos: LEVELS[qos], retain, ...optional };
     const missed = qos === "0" ? await describeMissed(body.topic) : "";
     const followed = id !== "" && qos !== "0";
-    if (followed) await beginCommand(id, body.topic);
     const answer = await ask("POST publish", { body }).catch((error: unknown) => {
       if (!isUnconfirmed(error)) throw error;
       setUnconfirmed(true);
       const look = id ? `Look for the id ${id} under Pending. ` : "";
       throw new Error(`The message may have been sent, but the node has not confirmed it. ${look}A second one may arrive as a duplicate.`);
     });
-    if (followed) location.assign(hashOf("pending", null, { id }));
+    if (followed) location.assign(hashOf("pending", null, { id, topic: body.topic }));
     if (retain && payload === "") return `The retained message of ${topic} is deleted, because the payload is empty.`;
     if (missed) return `Sent to ${topic} with QoS 0. ${missed}`;
     return `Published to ${topic}${answer.no_subscriber ? "; no client's subscription matches" : ""}.`;

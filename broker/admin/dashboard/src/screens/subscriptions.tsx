@@ -1,6 +1,7 @@
 // All subscriptions of the cluster, with their clients.
 import { ask } from "../lib/api";
 import type { ClientSubscription, Subscriptions } from "../lib/api_types";
+import { useAllowed, useIsCustomer } from "../lib/caller";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import type { ParametersOf } from "../lib/requests";
 import { replaceQuery, type Route } from "../lib/route";
@@ -38,6 +39,8 @@ async function readPage(parameters: Query, internal: boolean, signal: AbortSigna
 
 export function SubscriptionsScreen({ route }: { route: Route }) {
   const tenant = useTenant();
+  const columns = useIsCustomer() ? COLUMNS.filter((column) => column.title !== "Node") : COLUMNS;
+  const hint = useAllowed("GET explain") && " Explain finds those that match a topic.";
   const filters = useSettled(JSON.stringify(route.query));
   const { filter, client, internal } = JSON.parse(filters) as Record<string, string>;
   const [cursors, setCursors] = useCursors(filters);
@@ -62,9 +65,9 @@ export function SubscriptionsScreen({ route }: { route: Route }) {
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data?.subscriptions.length === 0 && !data.next && <Empty>No subscription matches. Explain finds those that match a topic.</Empty>}
+      {data?.subscriptions.length === 0 && !data.next && <Empty>No subscription matches.{hint}</Empty>}
       {data && data.subscriptions.length > 0 && (
-        <Table label="Subscriptions" columns={COLUMNS} rows={data.subscriptions} keyOf={(row) => `${row.client_id}\0${row.filter}`} />
+        <Table label="Subscriptions" columns={columns} rows={data.subscriptions} keyOf={(row) => `${row.client_id}\0${row.filter}`} />
       )}
       {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}
     </>

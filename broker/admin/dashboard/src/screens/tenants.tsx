@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
 import type { Tenant, Tenants } from "../lib/api_types";
+import { useIsCustomer } from "../lib/caller";
 import { bytes, count, rate } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { rateOf } from "../lib/rates";
@@ -122,34 +123,35 @@ function Users({ tenant }: { tenant: Tenant }) {
   return <>{data?.more && "more than "}{used(data?.users ?? null, tenant.max_users, count)}</>;
 }
 
-const factsOf = (row: Row): [string, ComponentChildren][] => [
+const factsOf = (row: Row, customer: boolean): [string, ComponentChildren][] => [
   ["State", <State key="state" row={row} />],
   ...FIGURES.map(({ title, cell }): [string, ComponentChildren] => [title, cell(row)]),
   ["Users", <Users key={row.name} tenant={row} />],
   ["Back ends see its topics below", <code key="topics">{row.topic_prefix}</code>],
   ["Its users log in as", <code key="users">{row.name}:NAME</code>],
-  ["Note", row.note || "–"],
+  ...(customer ? [] : [["Note", row.note || "–"] as [string, string]]),
 ];
 
 export function TenantScreen({ name }: { name: string }) {
   const { data, error, refresh } = useTenants({ prefix: name, limit: 1 });
+  const customer = useIsCustomer();
   const row = data?.tenants.find((each) => each.name === name);
   return (
     <>
-      <a class="back" href={hashOf("tenants", null, { tenant: "" })}>All tenants</a>
+      {!customer && <a class="back" href={hashOf("tenants", null, { tenant: "" })}>All tenants</a>}
       <Title aside={row && <Actions tenant={row} done={refresh} />}><span class="mono break">{name}</span></Title>
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!row && !error && <Loading />}
       {row?.state === "deleting" && <p class="notice notice-warn">The deletion is not finished. Press Delete to continue it.</p>}
       {row?.configured && <p class="quiet">This tenant is in the configuration, so change it there. To delete it, disable it first.</p>}
-      {row && <div class="panel"><Facts rows={factsOf(row)} /></div>}
+      {row && <div class="panel"><Facts rows={factsOf(row, customer)} /></div>}
       <p class="quiet">{LEGEND}</p>
       <p class="row links">
         <a href={hashOf("clients")}>Its clients</a>
         <a href={hashOf("problems")}>Its problems</a>
         <a href={hashOf("users")}>Its users</a>
-        <a href={hashOf("live")}>Its topics</a>
+        <a href={hashOf(customer ? "retained" : "live")}>Its topics</a>
       </p>
     </>
   );

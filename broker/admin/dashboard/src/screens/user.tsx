@@ -2,7 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
 import type { GeneratedPassword, User } from "../lib/api_types";
-import { useAllowed } from "../lib/caller";
+import { useAllowed, useIsCustomer } from "../lib/caller";
 import { plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { hashOf } from "../lib/route";
@@ -70,8 +70,9 @@ const OFFERED_ROLES = 12;
 export function RolePicker({ typed, onInput }: { typed: string; onInput: (value: string) => void }) {
   const chosen = typed.split(",").map((each) => each.trim());
   const prefix = useSettled(chosen.pop() ?? "");
-  const { data } = usePoll(`roles ${prefix}`, (signal) =>
-    ask("GET roles", { parameters: { prefix, limit: OFFERED_ROLES }, signal }),
+  const mayList = useAllowed("GET roles");
+  const { data } = usePoll(`roles ${prefix}`, async (signal) =>
+    (mayList ? ask("GET roles", { parameters: { prefix, limit: OFFERED_ROLES }, signal }) : null),
   0);
   return (
     <div class="row" role="group" aria-label="Pick a role">
@@ -109,13 +110,16 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
   const [choice, setChoice] = useState({ tenant: useTenant().name, outside: false });
   const [roles, setRoles] = useState(user?.roles.join(", ") ?? "");
   const [clientId, setClientId] = useState(user?.client_id ?? "");
+  const [certificate, setCertificate] = useState(user?.certificate ?? "");
+  const customer = useIsCustomer();
   const [rules, setRules] = useState(rulesText(user?.rules ?? []));
   const [superuser, setSuperuser] = useState(user?.superuser ?? false);
   const [note, setNote] = useState(user?.note ?? "");
   // The name of a role may have a comma: what was not edited is not split again.
   const names = roles === user?.roles.join(", ") ? user.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
   const submit = async () => {
-    const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note };
+    const tie = certificate === (user?.certificate ?? "") ? undefined : certificate || null;
+    const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note, certificate: tie };
     const answer = user
       ? await ask("PATCH users/{name}", { parameters: { name }, body: fields, revision: user.revision })
       : await ask("POST users", { body: { name, ...(await chosenTenant(choice)), ...fields, password: password || undefined } });
@@ -140,6 +144,9 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
       </div>
       <RolePicker typed={roles} onInput={setRoles} />
       <TextArea id="rules" label="Own rules, asked first (optional)" value={rules} onInput={setRules} />
+      {!customer && (
+        <Field id="certificate" label="Only the certificate with this name (optional)" value={certificate} onInput={setCertificate} mono />
+      )}
       <Field id="note" label="Note" value={note} onInput={setNote} />
       <Check label="Superuser: no rule is asked" checked={superuser} onInput={setSuperuser} />
       {user && <Removals user={user} roles={names} rules={rules} superuser={superuser} />}
@@ -204,12 +211,13 @@ function Actions({ user, ...changing }: { user: User } & Changing) {
 }
 
 function Related({ user: { name, tenant } }: { user: User }) {
+  const mayExplain = useAllowed("GET explain");
   if (!useAllowed("GET clients")) return null;
   return (
     <p class="row links">
       <a href={hashOf("clients", null, { username: name })}>Its clients</a>
       <a href={hashOf("events", null, { username: name })}>Its logins</a>
-      <a href={hashOf("explain", null, { tenant: tenant ?? "", username: name })}>May it publish or subscribe?</a>
+      {mayExplain && <a href={hashOf("explain", null, { tenant: tenant ?? "", username: name })}>May it publish or subscribe?</a>}
     </p>
   );
 }
@@ -218,7 +226,9 @@ export function UserScreen({ name }: { name: string }) {
   const { data: user, error, refresh } = usePoll(`user ${name}`, (signal) =>
     ask("GET users/{name}", { parameters: { name }, signal }), 2_000);
   const [secret, setSecret] = useState<GeneratedPassword | null>(null);
-  const roleLinks = user?.roles.map((role, index) => <>{index > 0 && ", "}<a href={hashOf("roles")}>{role}</a></>);
+  const customer = useIsCustomer();
+  const roleLinks = user?.roles.map((role, index) => <>{index > 0 && ", "}{customer ? role : <a href={hashOf("roles")}>{role}</a>}</>);
+  const rotation = customer ? "open" : <PasswordInUse name={name} />;
   return (
     <>
       <a class="back" href={hashOf("users")}>All users</a>
@@ -238,8 +248,9 @@ export function UserScreen({ name }: { name: string }) {
                 ["Roles", user.roles.length > 0 ? roleLinks : "–"],
                 ["Superuser", user.superuser ? "yes" : "no"],
                 ["Client id", user.client_id ?? "any"],
+                ["Certificate", user.certificate ?? "that with its name"],
                 ["Password hashes", user.passwords.join(", ") || "none: it logs in by certificate"],
-                ["Password rotation", user.passwords.length > 1 ? <PasswordInUse name={name} /> : "none"],
+                ["Password rotation", user.passwords.length > 1 ? rotation : "none"],
                 ["Note", user.note || "–"],
               ]}
             />

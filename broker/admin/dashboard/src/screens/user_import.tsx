@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
 import type { SampleUser, UserImport, UserImportReport } from "../lib/api_types";
+import { useIsCustomer } from "../lib/caller";
 import { count, plural } from "../lib/format";
 import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
@@ -15,13 +16,13 @@ const SAMPLE = 5;
 
 // The lists are texts with commas. An empty text is not sent.
 type Options =
-  & Required<Pick<UserImport, "existing" | "tie_client_id" | "device_secrets" | "no_password" | "allow_no_tenant">>
+  & Required<Pick<UserImport, "existing" | "tie_client_id" | "device_secrets" | "no_password" | "allow_no_tenant" | "tie_certificate">>
   & Record<"roles" | "ignore_columns" | "try_user" | "try_password" | "tenant", string>
   & { [Key in "hash" | "salt_position"]: NonNullable<UserImport[Key]> | "" };
 
 const DEFAULTS: Options = {
   roles: "", existing: "fail", tie_client_id: false, device_secrets: false, no_password: false, ignore_columns: "", hash: "",
-  salt_position: "", try_user: "", try_password: "", tenant: "", allow_no_tenant: false,
+  salt_position: "", try_user: "", try_password: "", tenant: "", allow_no_tenant: false, tie_certificate: false,
 };
 
 const optional = <Key extends string>(keys: Key[]): [Key | "", string][] => [["", "–"], ...keys.map((key): [Key, string] => [key, key])];
@@ -47,6 +48,7 @@ async function requestOf(file: File, options: Options) {
 
 // The labels name the options of skeinmqctl, because the node's messages do.
 function OptionFields({ options, change }: { options: Options; change: (options: Options) => void }) {
+  const customer = useIsCustomer();
   const field = <Key extends keyof Options>(key: Key) => ({
     id: `import-${key}`, value: String(options[key]), checked: options[key] === true,
     onInput: (value: Options[Key]) => change({ ...options, [key]: value }),
@@ -68,6 +70,7 @@ function OptionFields({ options, change }: { options: Options; change: (options:
       <details class="more">
         <summary>More options</summary>
         <Check label="The users log in by certificate (--no-password)" {...field("no_password")} />
+        {!customer && <Check label="Tie each user to the certificate of its name (--tie-certificate)" {...field("tie_certificate")} />}
         <Field label="Columns to ignore, with commas (--ignore-column)" {...field("ignore_columns")} />
         <div class="row">
           <Choice label="EMQX hash (--hash)" options={HASHES} {...field("hash")} />

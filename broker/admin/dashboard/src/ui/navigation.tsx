@@ -49,7 +49,15 @@ export const SCREENS = Object.values(GROUPS).flat()
   .concat([["sql", "Try SQL", "POST rules/try"], ["definitions", "Definitions", "GET definitions"]])
   .concat([["checks", "Checks", "GET definitions"]]);
 
-export const screensOf = (caller: Caller | null, entries = SCREENS) => entries.filter(([, , needs]) => allows(caller, needs));
+// A tenant's token reads streams on its devices' pages, and watches no live messages.
+const OF_OPERATORS = ["live", "streams"];
+
+export function screensOf(caller: Caller | null, entries = SCREENS): Entry[] {
+  const allowed = entries.filter(([, , needs]) => allows(caller, needs));
+  if (!caller?.tenant) return allowed;
+  return allowed.filter(([screen]) => !OF_OPERATORS.includes(screen))
+    .map(([screen, name, needs]) => [screen, screen === "tenants" ? "Quotas" : name, needs]);
+}
 
 function Brand() {
   return (
@@ -122,7 +130,7 @@ export function Navigation({ route, caller, signOut }: { route: Route; caller: C
           <ThemeSwitch />
           {signOut && (
             <div class="caller">
-              <span class="clip" title={caller?.name}>{caller && `Role ${caller.role}`}</span>
+              <span class="clip" title={caller?.name}>{caller && (caller.tenant ?? `Role ${caller.role}`)}</span>
               <button type="button" class="button button-small" onClick={signOut}>Sign out</button>
             </div>
           )}

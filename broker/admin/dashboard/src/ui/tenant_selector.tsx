@@ -1,7 +1,7 @@
 // The tenant selector above every screen. It gives the screen its TenantScope, or says why the screen has none.
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { useAllowed } from "../lib/caller";
+import { useAllowed, useIsCustomer } from "../lib/caller";
 import { usePoll, useSettled } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
 import { TenantContext, TenantScope } from "../lib/tenant_scope";
@@ -91,6 +91,7 @@ function Missing({ route }: { route: Route }) {
 
 export function TenantSelector({ route, children }: { route: Route; children: ComponentChildren }) {
   const name = route.tenant;
+  const selects = !useIsCustomer();
   // A token that manages only users cannot read tenants, and its screens need no topic prefix.
   const lookUp = useAllowed("GET tenants") && name !== "";
   const { data: exist } = usePoll("has tenants", hasTenants, 5_000, false);
@@ -104,5 +105,5 @@ export function TenantSelector({ route, children }: { route: Route; children: Co
     if (lookUp && !data?.tenant) return <Missing route={route} />;
     return <TenantContext.Provider key={name} value={scope}>{children}</TenantContext.Provider>;
   };
-  return <>{(exist === true || name !== "") && <Bar route={route} state={data?.tenant?.state} />}{screen()}</>;
+  return <>{selects && (exist === true || name !== "") && <Bar route={route} state={data?.tenant?.state} />}{screen()}</>;
 }
