@@ -189,6 +189,16 @@ def test_a_token_imports_only_its_own_users_within_its_quota(site, tmp_path):
     assert [user["tenant"] for user in api(site.node, "/api/v1/users")["users"]] == [OTHER] + ["acme"] * 4
 
 
+def test_a_checks_failures_are_counted_on_all_nodes(site):
+    def failures():
+        return next(row["failures"] for row in api(site.node, "/api/v1/definitions")["definitions"] if row["name"] == "secret-check")
+
+    before = failures()
+    for node in site.cluster.nodes.values():
+        Client(node.address, 5).handshake().publish("tenants/nobody/checked", b"x", 1, ok=(0x99,))
+    assert failures() == before + len(NODES)
+
+
 def test_a_silent_node_has_no_name(site):
     site.cluster.kill(NODES[1])
     assert site.read("problems")["silent_nodes"] == ["a node"]

@@ -166,7 +166,8 @@ TEST_F(ClientsTest, OtherNodesSearchForATenantsProblems) {
   request_.query = {{"tenant", "acme"}};
   Get("/api/v1/problems");
   EXPECT_THAT(peers_.asked.at(0).query,
-              testing::ElementsAre(testing::Pair("search", testing::HasSubstr("acme"))));
+              testing::ElementsAre(testing::Pair("search", testing::HasSubstr("acme")),
+                                   testing::Pair("tenant", "acme")));
 }
 
 TEST_F(ClientsTest, EvidenceKeepsItsFormBetweenNodes) {

@@ -76,7 +76,7 @@ TEST_F(UserRoutesTest, ANodeIsAnsweredWithTheRowsOfItsQuestion) {
   EXPECT_EQ(Ask(question).status, 400);
 }
 
-TEST_F(UserRoutesTest, TenantsGetOnlySingleUsersAndTheUsersTokenGetsNoHashes) {
+TEST_F(UserRoutesTest, TenantsGetNoRolesAndTheUsersTokenGetsNoHashes) {
   int seen = 0;
   for (const Route& route : api_.router().routes()) {
     const std::string_view path = route.path;
@@ -84,7 +84,8 @@ TEST_F(UserRoutesTest, TenantsGetOnlySingleUsersAndTheUsersTokenGetsNoHashes) {
     if (!path.starts_with("/api/v1/user") && !path.starts_with("/api/v1/roles")) continue;
     ++seen;
     EXPECT_EQ(route.for_users, path != "/api/v1/user-export") << path;
-    EXPECT_EQ(route.for_tenants, path.starts_with("/api/v1/users")) << path;
+    const bool imports = path == "/api/v1/user-import" || path == "/api/v1/user-changes";
+    EXPECT_EQ(route.for_tenants, imports || path.starts_with("/api/v1/users")) << path;
     EXPECT_EQ(route.writes_catalog, route.method != "GET") << path;
     EXPECT_EQ(route.role == Role::kRead, route.method == "GET" && route.for_users) << path;
   }
