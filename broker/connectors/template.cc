@@ -102,11 +102,14 @@ absl::StatusOr<const nlohmann::json*> Values::Find(const std::vector<std::string
     if (decoded != nullptr && !decoded->status.ok()) return decoded->status;
     const std::string_view text =
         decoded != nullptr ? decoded->json : PayloadText(delivery_.message->payload());
-    const std::optional<std::string> repaired =
-        text.size() <= kMaxJsonBytes ? RepairedJson(text) : std::nullopt;
-    absl::StatusOr<nlohmann::json> read =
-        ReadJson(repaired ? *repaired : text,
-                 {.subject = "the payload", .max_bytes = kMaxJsonBytes, .payload = true});
+    const auto parse = [](std::string_view json) {
+      return ReadJson(json,
+                      {.subject = "the payload", .max_bytes = kMaxJsonBytes, .payload = true});
+    };
+    absl::StatusOr<nlohmann::json> read = parse(text);
+    if (!read.ok() && text.size() <= kMaxJsonBytes) {
+      if (const std::optional<std::string> repaired = RepairedJson(text)) read = parse(*repaired);
+    }
     if (!read.ok()) return read.status();
     json_ = std::make_shared<nlohmann::json>(*std::move(read));
   }

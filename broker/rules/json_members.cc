@@ -13,9 +13,12 @@ void JsonMembers::Parse(const TopicFormat& format) {
   Decoded decoded;
   if (const Format* const found = format.formats.OfTopic(format.topic))
     decoded = found->Decode(format.topic, payload_, kMaxBytes);
-  if (decoded.json.empty()) decoded.json = connectors::RepairedJson(payload_).value_or("");
   parsed_bytes_ = payload_.size() + decoded.cost;
-  const auto json = ReadJson(decoded.json.empty() ? payload_ : decoded.json, {.payload = true});
+  auto json = ReadJson(decoded.json.empty() ? payload_ : decoded.json, {.payload = true});
+  if (!json.ok() && decoded.json.empty()) {
+    if (const auto repaired = connectors::RepairedJson(payload_))
+      json = ReadJson(*repaired, {.payload = true});
+  }
   if (!json.ok() || !json->is_object()) return;
   for (const auto& [key, value] : json->items()) {
     if (!value.is_null()) texts_->emplace(key, ExactJsonText(value));

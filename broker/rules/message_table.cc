@@ -268,15 +268,15 @@ absl::StatusOr<const Json*> MessageTable::ParsePayload() {
   if (payload_.json != nullptr) return payload_.json.get();
   RETURN_IF_ERROR(CheckPayloadSize());
   const std::string_view bytes = input_->message.payload;
-  if (input_->format != nullptr) {
-    RETURN_IF_ERROR(Decode());
-  } else {
-    decoded_ = connectors::RepairedJson(connectors::PayloadText(bytes)).value_or("");
-  }
+  if (input_->format != nullptr) RETURN_IF_ERROR(Decode());
   Budget::Charge((input_->format != nullptr ? decoded_.size() : bytes.size()) /
                  kParsedBytesPerStep);
   const std::string_view text = PayloadAsText();
   absl::StatusOr<Json> json = ReadJson(text, {.subject = "the payload"});
+  if (!json.ok() && input_->format == nullptr && decoded_.empty()) {
+    decoded_ = connectors::RepairedJson(text).value_or("");
+    if (!decoded_.empty()) json = ReadJson(decoded_, {.subject = "the payload"});
+  }
   if (absl::IsOutOfRange(json.status())) return json.status();
   if (!json.ok()) {
     RETURN_IF_ERROR((connectors::Payload{bytes, text, false}.CheckObject()));

@@ -15,21 +15,17 @@ namespace {
 
 constexpr double kLargestExactNumber = 9'007'199'254'740'991;
 
-bool IsDecimalDigit(char letter) {
-  return letter >= '0' && letter <= '9';
-}
-
 bool IsUnitOfNumber(std::string_view text) {
   constexpr size_t kLongestUnit = 12;  // bytes
   return (text.starts_with(' ') || text.starts_with('%') || text.starts_with("°")) &&
-         text.size() <= kLongestUnit && std::ranges::none_of(text, IsDecimalDigit);
+         text.size() <= kLongestUnit && std::ranges::none_of(text, absl::ascii_isdigit);
 }
 
 std::optional<double> NumberInText(std::string text) {
   absl::StripAsciiWhitespace(&text);
   const bool negative = text.starts_with('-');
   const char* const digits = text.c_str() + (negative || text.starts_with('+') ? 1 : 0);
-  if (!IsDecimalDigit(*digits)) return std::nullopt;
+  if (!absl::ascii_isdigit(static_cast<unsigned char>(*digits))) return std::nullopt;
   double number = 0;
   const char* const end = text.c_str() + text.size();
   const auto [unit, error] = std::from_chars(digits, end, number);
