@@ -12,7 +12,7 @@ skein_library(admin UNIT admin
     queues/job_pages.cc queues/job_sources.cc queues/queue_survey.cc queues/queues.cc
     settings/backups.cc settings/settings.cc
     sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc
-    stored/dead_letters.cc stored/message_walk.cc stored/pending.cc stored/retained.cc
+    stored/dead_letters.cc stored/erasure.cc stored/message_walk.cc stored/pending.cc stored/retained.cc
     stored/series_builder.cc stored/session_queues.cc stored/session_source.cc stored/streams.cc
     tenants/tenant_tokens.cc tenants/tenants.cc
     traces/explain.cc traces/traces.cc

@@ -43,6 +43,11 @@ const std::string& ApiOptions::node_name() const {
   return node->name();
 }
 
+absl::StatusOr<uint32_t> ClusterVersionOf(const ApiOptions& api) {
+  ASSIGN_OR_RETURN(const ops::Cluster cluster, api.node->Cluster());
+  return cluster.cluster_version;
+}
+
 Api::Api(ApiOptions options)
     : options_(std::move(options)),
       gate_(options_.gate, options_.log, options_.users),
@@ -64,6 +69,7 @@ Api::Api(ApiOptions options)
   AddTopicRoutes(options_, &router_);
   AddTraceRoutes(options_, &router_);
   AddDefinitionRoutes(users_, &router_);
+  AddErasureRoutes(users_, &router_);
   AddTenantRoutes(users_, &router_);
   AddUserRoutes(users_, &router_);
 }

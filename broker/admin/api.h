@@ -85,6 +85,8 @@ struct UserApi : ApiOptions {
   std::atomic<bool> importing{false};
 };
 
+absl::StatusOr<uint32_t> ClusterVersionOf(const ApiOptions& api);
+
 // The routes of each subject. `api` outlives the router.
 void AddClientRoutes(const ApiOptions& api, Router* router);
 void AddConnectorRoutes(const ApiOptions& api, Router* router);
@@ -99,6 +101,7 @@ void AddStatusRoute(const ApiOptions& api, Router* router);
 void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);
 void AddDefinitionRoutes(UserApi& api, Router* router);
+void AddErasureRoutes(UserApi& api, Router* router);
 void AddTenantRoutes(UserApi& api, Router* router);
 void AddUserRoutes(UserApi& api, Router* router);
 

@@ -22,8 +22,10 @@ inline constexpr uint32_t kNewestClusterVersion = 6;
 inline constexpr uint32_t kQueuePoliciesVersion = 6;
 // Messages may have an mqtt::Identity.
 inline constexpr uint32_t kIdentitiesVersion = 6;
-// A stream's reader is stored with a list of sources.
+// A stream's reader is stored with a list of sources, and the catalog has the former filters.
 inline constexpr uint32_t kStreamSourcesVersion = 6;
+// The record Erased, and the catalog's entry kErasure.
+inline constexpr uint32_t kErasureVersion = 6;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -36,6 +38,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kQueuePoliciesVersion, "`when_full` in stored connectors"},
     VersionedFeature{kIdentitiesVersion, "message ids that a stream's replay keeps"},
     VersionedFeature{kStreamSourcesVersion, "readers that several streams serve"},
+    VersionedFeature{kErasureVersion, "erasure from streams and disks"},
 };
 
 // What a node tells its peers.

@@ -34,11 +34,13 @@ enum class EntryKind : uint8_t {
   kTenantToken = 23,
   kTenantWrite = 24,  // its revision orders the users that a tenant's tokens add
   kDefinition = 25,
+  kStreamFilters = 26,  // see definitions::FilterHistory
+  kErasure = 27,        // each new revision makes every node scrub its disk
 };
 
 inline constexpr EntryKind kLastClientKind = EntryKind::kStreamMark;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
-inline constexpr EntryKind kLastCatalogKind = EntryKind::kDefinition;
+inline constexpr EntryKind kLastCatalogKind = EntryKind::kErasure;
 
 // Its value is a session::ClientEntry.
 constexpr bool IsClientEntry(EntryKind kind) {
@@ -86,6 +88,10 @@ constexpr std::string_view NameOf(EntryKind kind) {
       return "tenant_write";
     case EntryKind::kDefinition:
       return "definition";
+    case EntryKind::kStreamFilters:
+      return "stream_filters";
+    case EntryKind::kErasure:
+      return "erasure";
   }
   return {};
 }

@@ -135,6 +135,14 @@ struct DroppedOldest {
   uint64_t messages = 0;
   uint64_t cost = 0;
 };
+// A stream's message loses its content. It still counts as one message of the queue, without bytes,
+// but no page shows it. The fields are those of its StoredDelivery.
+struct Erased {
+  uint64_t sequence = 0;
+  uint64_t cost = 0;
+  std::string_view topic;
+  uint64_t body = 0;
+};
 // The packet id of the next message to the client; see packet_ids.h.
 struct NextPacketId {
   PacketId packet_id = 0;
@@ -169,7 +177,7 @@ struct EraseEntry {
 
 using RecordBody = std::variant<Connected, Disconnected, WillDone, Ended, Subscribed, Unsubscribed,
                                 Enqueued, Sent, Released, Completed, DroppedOldest, InboundTaken,
-                                InboundReleased, PutEntry, EraseEntry, NextPacketId>;
+                                InboundReleased, PutEntry, EraseEntry, NextPacketId, Erased>;
 
 // --- the state that follows ----------------------------------------------------------------------
 // A retained replay that is not over.
@@ -223,6 +231,7 @@ struct StoredDelivery {
   routing::ShareRef share;
   uint32_t delivery = 0;  // see Sent
   bool of_queue = false;  // see Enqueued
+  uint64_t body = 0;      // the store's number of a body that the entry shares; 0: none
 };
 
 // Narrows a read of a stream. A page that is not the last one may be empty.

@@ -22,14 +22,15 @@ std::string EncodeStreamMark(const StreamMark& mark) {
   out.set_lowest_ms(mark.lowest);
   out.set_highest_ms(mark.highest);
   out.set_closed_at_ms(mark.closed_at);
+  out.set_erased(mark.erased);
   return out.SerializeAsString();
 }
 
 std::optional<StreamMark> DecodeStreamMark(const std::string& value) {
   entries::v1::StreamMark in;
   if (!in.ParseFromString(value)) return std::nullopt;
-  return StreamMark{in.sequence(),  in.life(),       in.bytes(),
-                    in.lowest_ms(), in.highest_ms(), in.closed_at_ms()};
+  return StreamMark{in.sequence(),   in.life(),         in.bytes(), in.lowest_ms(),
+                    in.highest_ms(), in.closed_at_ms(), in.erased()};
 }
 
 StreamReader ReaderOf(std::string stream, std::string filter) {

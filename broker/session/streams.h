@@ -37,6 +37,7 @@ struct StreamMark {
   TimeMs lowest = kNever;  // of the times of receipt, which are not sorted
   TimeMs highest = 0;
   TimeMs closed_at = 0;
+  uint64_t erased = 0;  // messages; `bytes` does not count them
 };
 
 // The value of its PutEntry, and back. Nothing: the value is damaged.

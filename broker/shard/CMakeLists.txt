@@ -46,8 +46,8 @@ skein_library(shard_core UNIT core
     route_sync/enlistment.cc route_sync/route_check.cc
     jobs/ack_deadlines.cc jobs/dead_letter_replays.cc jobs/job_failures.cc jobs/job_puller.cc jobs/job_purges.cc jobs/job_taker.cc
     jobs/jobs.cc jobs/lender.cc jobs/ordered_moves.cc jobs/queue_walker.cc jobs/transit_queue.cc
-    streams/choice.cc streams/feeder.cc streams/keeper.cc streams/pull.cc streams/readers.cc streams/server.cc streams/sources.cc
-    streams/stream.cc streams/streams.cc streams/wish.cc
+    streams/choice.cc streams/eraser.cc streams/feeder.cc streams/keeper.cc streams/pull.cc streams/readers.cc streams/server.cc
+    streams/sources.cc streams/stream.cc streams/streams.cc streams/wish.cc
     clients/client_drain.cc clients/client_events.cc clients/dismissals.cc clients/listeners.cc clients/presence.cc clients/resumption.cc
     clients/auto_filters.cc clients/held_wills.cc clients/will_doubts.cc clients/will_logins.cc clients/surplus_clients.cc
     quotas/tenant_queues.cc quotas/user_scale.cc

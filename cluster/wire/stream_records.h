@@ -16,6 +16,7 @@ inline void PutStreamRequest(const shard::StreamRequest& request, wire::Writer* 
   writer->PutText(request.stream);
   writer->PutText(request.filter);
   writer->PutText(request.holder);
+  writer->PutText(request.client_id);
 }
 
 inline bool DecodeStreamRequest(wire::Reader* reader, shard::Mail* mail) {
@@ -26,6 +27,7 @@ inline bool DecodeStreamRequest(wire::Reader* reader, shard::Mail* mail) {
   request.stream = reader->TakeText();
   request.filter = reader->TakeText();
   if (!reader->done()) request.holder = reader->TakeText();  // 5ea6ad70 sends and reads none
+  if (!reader->done()) request.client_id = reader->TakeText();
   return reader->ok() && request.kind <= shard::StreamRequest::Kind::kLeave &&
          IsName(request.stream) && (request.filter.empty() || IsFilter(request.filter));
 }

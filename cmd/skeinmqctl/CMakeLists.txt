@@ -2,7 +2,7 @@ skein_library(skeinmqctl_run
   COLD_SOURCES
     archive.cc ask.cc aws.cc backup_command.cc clients_command.cc cluster_command.cc cluster_status.cc completion.cc connectors_command.cc
     contexts.cc contexts_command.cc definitions_command.cc differences.cc export_command.cc flags.cc import_command.cc inspect_command.cc
-    formats_command.cc lost_rights.cc
+    erase_command.cc formats_command.cc lost_rights.cc
     json.cc lists.cc live_messages.cc message_lists.cc message_options.cc node_commands.cc passwd_command.cc password_prompt.cc
     pending_command.cc publish_command.cc publish_summary.cc publish_wait.cc question.cc request_command.cc
     queues_command.cc retained_command.cc roles_command.cc rule_trials.cc seconds.cc selected_tenant.cc

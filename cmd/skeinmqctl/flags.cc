@@ -36,6 +36,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddRequestCommand(app, commands);
   AddPendingCommands(app, commands);
   AddStreamCommands(app, commands);
+  AddDecommissionCommand(app, commands);
   AddAuthCommands(app, commands);
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);

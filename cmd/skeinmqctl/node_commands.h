@@ -107,6 +107,7 @@ void AddBackupCommand(CLI::App* app, NodeCommands* commands);
 void AddClientCommands(CLI::App* app, NodeCommands* commands);
 void AddQueueCommands(CLI::App* app, NodeCommands* commands);
 void AddStreamCommands(CLI::App* app, NodeCommands* commands);
+void AddDecommissionCommand(CLI::App* app, NodeCommands* commands);
 void AddMessageCommands(CLI::App* app, NodeCommands* commands);
 void AddAuthCommands(CLI::App* app, NodeCommands* commands);
 void AddBanCommands(CLI::App* app, NodeCommands* commands);

@@ -115,8 +115,7 @@ int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
       !Confirm(node, "Withdraw every message under '" + line.filter + "' from all clients on " +
                          node.server.url + "?"))
     return node.code;
-  const auto all = AskAllPending<ops::WithdrawPending>(node, {query, line.force},
-                                                       [](const ops::Pending&) { return true; });
+  const auto all = WithdrawAllPending(node, query, line.force);
   if (!all) return node.code;
   node.Print(ops::Encode(*all), CountedAs(all->withdrawn, "message") + " withdrawn");
   int code = ReportPendingGaps(node, *all);
@@ -136,6 +135,16 @@ std::optional<ops::Pending> CountPending(AskedNode& node, const ops::PendingQuer
                                          const std::function<bool()>& goes_on) {
   return AskAllPending<ops::ListPending>(node, {query, 0},
                                          [&](const ops::Pending&) { return goes_on(); });
+}
+
+std::optional<ops::Pending> WithdrawAllPending(AskedNode& node, const ops::PendingQuery& query,
+                                               bool force) {
+  return AskAllPending<ops::WithdrawPending>(node, {query, force},
+                                             [](const ops::Pending&) { return true; });
+}
+
+std::string DescribePending(const ops::Pending& all) {
+  return WaitingText(all);
 }
 
 void AddPendingCommands(CLI::App* app, NodeCommands* commands) {

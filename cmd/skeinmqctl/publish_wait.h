@@ -31,5 +31,10 @@ int PublishAndSumUp(AskedNode& node, const ops::Publish& message, const WaitOpti
 // Adds up all pages, and calls goes_on() after each. Nothing: the node's `code` is set.
 std::optional<ops::Pending> CountPending(AskedNode& node, const ops::PendingQuery& query,
                                          const std::function<bool()>& goes_on);
+// The same for a withdrawal.
+std::optional<ops::Pending> WithdrawAllPending(AskedNode& node, const ops::PendingQuery& query,
+                                               bool force);
+// Returns where the messages wait, in one line or more.
+std::string DescribePending(const ops::Pending& all);
 
 }  // namespace skein::ctl

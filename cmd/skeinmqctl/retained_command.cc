@@ -78,17 +78,23 @@ int DeleteRetainedTopics(AskedNode& node, const RetainedLine& line) {
   if (routing::HasWildcard(line.filter) && !line.yes && IsInteractive() &&
       !ConfirmRetainedDeletion(node, line.filter))
     return node.code;
-  DeletedRetained all;
-  for (bool more = true; more;) {
-    const auto removed = node.Ask<ops::DeleteRetained>({{node.tenant.Filter(line.filter)}});
-    if (!removed) return node.code;
-    all.deleted += removed->deleted;
-    more = removed->more;
-  }
-  return node.Print(ops::Encode(all), std::to_string(all.deleted) + " removed");
+  const std::optional<uint64_t> deleted = DeleteAllRetained(node, node.tenant.Filter(line.filter));
+  if (!deleted) return node.code;
+  return node.Print(ops::Encode(DeletedRetained{*deleted}), std::to_string(*deleted) + " removed");
 }
 
 }  // namespace
+
+std::optional<uint64_t> DeleteAllRetained(AskedNode& node, const std::string& filter) {
+  uint64_t deleted = 0;
+  for (bool more = true; more;) {
+    const auto removed = node.Ask<ops::DeleteRetained>({{filter}});
+    if (!removed) return std::nullopt;
+    deleted += removed->deleted;
+    more = removed->more;
+  }
+  return deleted;
+}
 
 void AddRetainedCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<RetainedLine>();

@@ -19,6 +19,13 @@ void AddStoredMessageVerbs(CLI::App* group, NodeCommands* commands, FindDefiniti
 void AddSessionQueueCommands(CLI::App* app, NodeCommands* commands, FindDefinition find_queue);
 void AddRetainedCommands(CLI::App* app, NodeCommands* commands);
 
+// Removes the retained messages of a whole filter, and returns their number. Nothing: the node's
+// `code` is set.
+std::optional<uint64_t> DeleteAllRetained(AskedNode& node, const std::string& filter);
+
+// Adds `erase` to the group `streams`.
+void AddStreamEraseCommand(CLI::App* streams, NodeCommands* commands);
+
 // Adds the optional ID of `replay` and `drop`.
 CLI::Option* AddLetterId(CLI::App* command, std::optional<std::string>* id);
 

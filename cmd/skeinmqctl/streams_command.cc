@@ -11,6 +11,7 @@
 #include "broker/admin/operations/streams.h"
 #include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/message_lists.h"
+#include "cmd/skeinmqctl/stored_commands.h"
 
 namespace skein::ctl {
 namespace {
@@ -151,6 +152,7 @@ void AddStreamCommands(CLI::App* app, NodeCommands* commands) {
       add("replay", "Refill one connector or queue; no other gets the messages", BeginStreamReplay),
       "--filter", "FILTER", &line->list.query.filter, "Only topics that match it");
   add("cancel", "End a replay", EndStreamReplay);
+  AddStreamEraseCommand(streams, commands);
   AddDefinitionVerbs(streams, commands, "streams", {"delete"}, FindOwnStream, Scope::kTenant);
 }
 

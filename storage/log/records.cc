@@ -79,6 +79,13 @@ struct Encode {
     dropped->set_messages(body.messages);
     dropped->set_cost(body.cost);
   }
+  void operator()(const session::Erased& body) const {
+    v1::Erased* erased = out->mutable_erased();
+    erased->set_sequence(body.sequence);
+    erased->set_cost(body.cost);
+    erased->set_topic(body.topic.data(), body.topic.size());
+    erased->set_body(body.body);
+  }
   void operator()(const session::NextPacketId& body) const {
     out->mutable_next_packet_id()->set_packet_id(body.packet_id);
   }

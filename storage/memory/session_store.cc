@@ -87,6 +87,9 @@ struct Apply {
     for (auto entry = session.queue.begin(); entry != end;)
       entry = entry->second.packet_id == 0 ? session.queue.erase(entry) : std::next(entry);
   }
+  void operator()(const session::Erased& record) const {
+    if (StoredDelivery* stored = Find(record.sequence)) *stored = {.sequence = record.sequence};
+  }
   void operator()(const session::NextPacketId& record) const {
     session.image.next_packet_id = record.packet_id;
   }
@@ -236,7 +239,7 @@ session::QueuePage MemorySessionStore::Read(const session::QueueRead& request) c
       break;
     }
     bytes += at->second.cost;
-    page.entries.push_back(at->second);
+    if (at->second.message || at->second.released) page.entries.push_back(at->second);
     page.next = backwards ? at->first : at->first + 1;
   }
   return page;

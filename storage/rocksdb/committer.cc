@@ -54,6 +54,7 @@ Committer::Committer(const Parts& parts, Durability durability)
       builder_(parts.database->partitions()),
       handed_out_(parts.links->size()),
       staged_(parts.database),
+      scrubber_(parts.database, parts.checkpointer),
       applied_(parts.links->size()) {}
 
 Committer::~Committer() {
@@ -160,8 +161,9 @@ void Committer::Build() {
       } else if (const auto* other = std::get_if<std::unique_ptr<LogChange>>(&staged.body)) {
         std::visit([this](const auto& each) { Take(each); }, **other);
       } else if (staged.key.partition == session::kNodeEntries) [[unlikely]] {
-        ApplyEntryRecord(parts_.database, kNoPartition, *std::get<EncodedRecord>(staged.body),
-                         &log_batch_);
+        const v1::Record& record = *std::get<EncodedRecord>(staged.body);
+        ApplyEntryRecord(parts_.database, kNoPartition, record, &log_batch_);
+        scrubber_.OnNodeRecord(record, &log_batch_);
       } else {
         builder_.Add(staged, StorePayloadOf(staged));
       }
@@ -399,14 +401,15 @@ bool Committer::Housekeep() {
     next_second_ = now + std::chrono::seconds(1);
     EverySecond();
   }
-  const bool more = parts_.states->Sweep(kSweepSteps, &state_batch_);
+  sweeping_ = parts_.states->Sweep(kSweepSteps, &state_batch_);
   parts_.checkpointer->Write(&state_batch_);
   if (parts_.checkpointer->due()) parts_.checkpointer->Run();
-  return more;
+  return sweeping_;
 }
 
 void Committer::EverySecond() {
   parts_.retained->CollectExpired(RocksRetainedStore::kExpiredASecond, &log_batch_);
+  scrubber_.Tick(sweeping_, &log_batch_);
   records_ = 0;
   if (log_batch_.Count() > 0) WriteLog();
   // A node that has become quiet makes its checkpoint: garbage goes, and a start replays nothing.
@@ -431,7 +434,7 @@ void Committer::FreePayloads() {
   if (++seconds_ % kFreeSeconds != 0) return;
   PayloadStore& payloads = *parts_.states->payloads();
   if (payloads.AnyUnheld()) parts_.checkpointer->Run();
-  if (!parts_.database->compacting_payloads() && payloads.TakeCompactionDue())
+  if (!parts_.database->compacting() && payloads.TakeCompactionDue())
     parts_.database->CompactPayloads();
 }
 

@@ -26,6 +26,7 @@
 #include "storage/rocksdb/checkpointer.h"
 #include "storage/rocksdb/frame_builder.h"
 #include "storage/rocksdb/partition_states.h"
+#include "storage/rocksdb/scrubber.h"
 #include "storage/rocksdb/signal.h"
 #include "storage/rocksdb/staged_snapshots.h"
 #include "storage/rocksdb/staging.h"
@@ -133,6 +134,8 @@ class Committer {
   // By partition: the payloads of the parts of a snapshot that is not whole yet.
   std::map<session::PartitionId, std::vector<std::shared_ptr<const void>>> learned_;
   StagedSnapshots staged_;
+  Scrubber scrubber_;
+  bool sweeping_ = false;                             // the sweeper has more to do
   std::vector<PartitionStates::Position> set_aside_;  // written_ as the last SetAside() saved it
   bool payload_awaited_ = false;  // this commit has one that a shard has asked another node for
   rocksdb::WriteBatch log_batch_;

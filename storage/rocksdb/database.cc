@@ -131,6 +131,14 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const DatabaseOptions& options,
   return family;
 }
 
+rocksdb::CompactRangeOptions ThoroughCompaction() {
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  // Else a file with a value and a file with its deletion are only moved.
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  return options;
+}
+
 // Something that was there is gone or unreadable.
 bool IsDamage(const rocksdb::Status& status) {
   return status.IsCorruption() || status.IsPathNotFound();
@@ -331,17 +339,27 @@ void Database::Compact() {
 // A failure here is RocksDB's background error: the next write reports it.
 void Database::CompactPayloads() {
   compaction_ = std::async(std::launch::async, [this] {
-    rocksdb::CompactRangeOptions options;
-    options.exclusive_manual_compaction = false;
-    // Else a file with one payload and a file with its deletion are only moved.
-    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     const Key first = BodyKey(kNoPartition, 0);
     const rocksdb::Slice begin = AsSlice(first);
-    db_->CompactRange(options, family(Family::kBodies), &begin, nullptr);
+    db_->CompactRange(ThoroughCompaction(), family(Family::kBodies), &begin, nullptr);
   });
 }
 
-bool Database::compacting_payloads() const {
+void Database::Rewrite() {
+  compaction_ = std::async(std::launch::async, [this] {
+    db_->Flush(rocksdb::FlushOptions(), all_families());  // it ends the write-ahead log's files
+    for (rocksdb::ColumnFamilyHandle* family : families_) {
+      // If all files are in the first level, the first compaction may only move them.
+      rocksdb::ColumnFamilyMetaData files;
+      db_->GetColumnFamilyMetaData(family, &files);
+      if (files.file_count == files.levels.front().files.size())
+        db_->CompactRange(ThoroughCompaction(), family, nullptr, nullptr);
+      db_->CompactRange(ThoroughCompaction(), family, nullptr, nullptr);
+    }
+  });
+}
+
+bool Database::compacting() const {
   return compaction_.valid() &&
          compaction_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
 }

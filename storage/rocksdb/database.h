@@ -99,9 +99,12 @@ class Database {
   // Gives back, in the background, the room of what was deleted. By itself the database does so
   // only while more is written.
   void Compact();
-  // The same for the large payloads, however few files they are in. Needs !compacting_payloads().
+  // The same for the large payloads, however few files they are in. Needs !compacting().
   void CompactPayloads();
-  bool compacting_payloads() const;
+  // Flushes and rewrites all files in the background, so that none has what was deleted before.
+  // Needs !compacting().
+  void Rewrite();
+  bool compacting() const;
 
   // Closes as a crash would: nothing is flushed. For tests.
   void Abandon() { flush_at_end_ = false; }

@@ -1,5 +1,6 @@
 #include "storage/rocksdb/frame_applier.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <rocksdb/db.h>
@@ -122,6 +123,9 @@ void FrameApplier::ApplyToSession(CachedRow* cached, uint64_t sequence, const v1
       row.DropOldest(record.dropped_oldest().below(), record.dropped_oldest().cost());
       payload_uses_->Release(cached->key, row.queue, 0, record.dropped_oldest().below());
       break;
+    case v1::Record::kErased:
+      ApplyErased(cached, record.erased(), batch);
+      break;
     case v1::Record::kNextPacketId:
       row.next_packet_id = static_cast<PacketId>(record.next_packet_id().packet_id());
       break;
@@ -177,6 +181,23 @@ void FrameApplier::ApplyCompleted(CachedRow* cached, uint64_t sequence,
   } else {
     bodies_->Release(cached->key.partition, body);
   }
+}
+
+// The entry stays, because a row that lists each gap of a stream would grow without a bound.
+void FrameApplier::ApplyErased(CachedRow* cached, const v1::Erased& erased,
+                               rocksdb::WriteBatch* batch) {
+  SessionRow& row = cached->row;
+  const uint64_t sequence = erased.sequence();
+  if (!row.queue.Queued(sequence)) return;
+  row.queued_bytes -= std::min(row.queued_bytes, erased.cost());
+  if (erased.body() != 0) bodies_->Release(cached->key.partition, erased.body());
+  payload_uses_->Release(cached->key, QueueOutline(), sequence, sequence);
+  RemoveFromIndex(database_, cached->key, erased.topic(), sequence, batch);
+  v1::Enqueued blank;
+  blank.set_sequence(sequence);
+  blank.set_erased(true);
+  batch->Put(database_->family(Family::kQueue), AsSlice(QueueKey(cached->key, sequence)),
+             blank.SerializeAsString());
 }
 
 void FrameApplier::ApplySubscribed(CachedRow* cached, const v1::Subscribed& subscribed,

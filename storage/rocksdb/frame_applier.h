@@ -38,6 +38,7 @@ class FrameApplier {
   void ApplyEnqueued(CachedRow* cached, uint64_t sequence, const v1::Enqueued& enqueued,
                      rocksdb::WriteBatch* batch);
   void ApplyCompleted(CachedRow* cached, uint64_t sequence, const v1::Completed& completed);
+  void ApplyErased(CachedRow* cached, const v1::Erased& erased, rocksdb::WriteBatch* batch);
   void ApplySubscribed(CachedRow* cached, const v1::Subscribed& subscribed,
                        rocksdb::WriteBatch* batch);
   void KeepBodies(session::PartitionId partition, uint64_t sequence, const v1::Frame& frame,

@@ -163,6 +163,7 @@ bool PageReader::ParseEntry(const rocksdb::Slice& value) {
 
 absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value) {
   if (!ParseEntry(value)) return absl::DataLossError("a queue entry is damaged");
+  if (enqueued_.erased()) return absl::OkStatus();
   session::StoredDelivery& entry = page_->entries.emplace_back();
   entry.sequence = sequence;
   entry.qos = static_cast<Qos>(enqueued_.qos());
@@ -172,6 +173,7 @@ absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value
                                 enqueued_.subscription_ids().end());
   if (!enqueued_.share().empty()) entry.share = ShareOf(enqueued_.share());
   entry.of_queue = enqueued_.of_queue();
+  entry.body = enqueued_.body();
   if (const SentMessage* sent = queue_.sent.Find(sequence); sent != nullptr) {
     entry.packet_id = sent->packet_id;
     entry.released = sent->released;

@@ -42,6 +42,12 @@ void AddToIndex(Database* database, const session::SessionKey& stream, std::stri
              IndexKey(SegmentKey(stream, sequence), topic, sequence), {});
 }
 
+void RemoveFromIndex(Database* database, const session::SessionKey& stream, std::string_view topic,
+                     uint64_t sequence, rocksdb::WriteBatch* batch) {
+  batch->Delete(database->family(Family::kState),
+                IndexKey(SegmentKey(stream, sequence), topic, sequence));
+}
+
 void TrimIndex(Database* database, const session::SessionKey& stream, const Interval& gone,
                rocksdb::WriteBatch* batch) {
   if (gone.first / kSegment == (gone.last + 1) / kSegment) return;

@@ -28,6 +28,8 @@ inline constexpr uint64_t kSegment = 65'536;
 
 void AddToIndex(Database* database, const session::SessionKey& stream, std::string_view topic,
                 uint64_t sequence, rocksdb::WriteBatch* batch);
+void RemoveFromIndex(Database* database, const session::SessionKey& stream, std::string_view topic,
+                     uint64_t sequence, rocksdb::WriteBatch* batch);
 
 // Deletes the segments that end within `gone`.
 void TrimIndex(Database* database, const session::SessionKey& stream, const Interval& gone,

@@ -90,8 +90,10 @@ void PartitionVerifier::CheckFrame(std::string_view key, std::string_view value)
   last_frame_ = *sequence;
   last_chain_ = view.chain;
   if (*sequence <= applied_) return;
-  for (const v1::Record& record : frame.records())
+  for (const v1::Record& record : frame.records()) {
     ahead_.insert(record.session());
+    if (record.has_erased()) erased_ahead_.insert(record.erased().body());
+  }
   for (const v1::PayloadId& named : frame.payloads()) {
     if (const std::optional<PayloadId> id = DecodePayloadId(named)) payloads_.Need(*id);
   }
@@ -166,7 +168,7 @@ void PartitionVerifier::CheckEntry(std::string_view key, std::string_view value)
   ++report_.queue_entries;
   v1::Enqueued entry;
   if (!ParseProto(value, &entry) || entry.qos() > 2 || entry.sequence() != *sequence ||
-      entry.content_case() == v1::Enqueued::CONTENT_NOT_SET) {
+      (entry.content_case() == v1::Enqueued::CONTENT_NOT_SET) != entry.erased()) {
     return Problem(absl::StrCat("message ", *sequence, " of session ", *number, " is damaged"));
   }
   CheckPlace(*number, *sequence);

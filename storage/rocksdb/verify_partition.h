@@ -57,7 +57,7 @@ class PartitionVerifier {
   void CheckSums();
 
   // The body may be missing, or uncounted, as its frame is not applied yet.
-  bool Ahead(uint64_t body) const { return body >> 16 > applied_; }
+  bool Ahead(uint64_t body) const { return body >> 16 > applied_ || erased_ahead_.contains(body); }
 
   Database* const database_;
   const session::PartitionId partition_;
@@ -67,7 +67,8 @@ class PartitionVerifier {
   uint64_t applied_chain_ = 0;
   uint64_t last_frame_ = 0;  // 0: none was read yet
   uint64_t last_chain_ = 0;
-  absl::flat_hash_set<uint64_t> ahead_;  // sessions with records after the applied position
+  absl::flat_hash_set<uint64_t> ahead_;         // sessions with records after the applied position
+  absl::flat_hash_set<uint64_t> erased_ahead_;  // bodies that such a record gives up
   absl::flat_hash_map<uint64_t, Queue> queues_;
   absl::flat_hash_set<uint64_t> subscribers_;
   absl::flat_hash_set<std::string> client_ids_;

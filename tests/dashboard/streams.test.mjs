@@ -48,6 +48,26 @@ test("a stream is declared, edited and deleted from its own pages", async () => 
   await visit.close();
 });
 
+test("an erasure says how much will go, and leaves the other messages", async () => {
+  await fill("home", 10);
+  const visit = await open("#/streams/home");
+  await visit.text(/^10 messages from/);
+  await press(visit, "Erase messages");
+  const dialog = visit.page.getByRole("dialog");
+  await dialog.getByLabel("Topics to erase").fill("home/2");
+  await dialog.getByRole("button", { name: "Count them" }).click();
+  await visit.text("No message of this stream matches the filter.");
+  await dialog.getByLabel("Topics to erase").fill("home/1");
+  await dialog.getByRole("button", { name: "Count them" }).click();
+  await visit.text(/This erases 5 messages \(.*B\)/);
+  await looksRight(visit, "stream-erasure");
+  assert.equal((await streamOf("home")).messages, 10);
+  await visit.complete({}, "Erase");
+  await visit.text(/^5 messages from/);
+  assert.deepEqual((await read("streams/home/messages")).messages.map((each) => each.topic), Array(5).fill("home/0"));
+  await visit.close();
+});
+
 test("a stream shows its size, its oldest message, its readers' lag, and its messages", async () => {
   await fill("hall", 1_500);
   const stuck = await device("stuck", null, { properties: { receiveMaximum: 1 }, customHandleAcks() {} });
@@ -59,6 +79,7 @@ test("a stream shows its size, its oldest message, its readers' lag, and its mes
   await row.getByRole("link").click();
   await visit.text(/Oldest message\s*\d\d:\d\d:\d\d UTC.*Readers\s*1.*Lag\s*1,\d\d\d messages/s);
   await visit.text(/^1,500 messages from/);
+  await visit.page.getByRole("row", { name: /^stuck hall\/\+ 1,\d\d\d$/ }).waitFor();
   await looksRight(visit, "stream");
   await visit.page.getByLabel("Topic filter").fill("hall/0");
   await visit.text(/^750 messages from/);

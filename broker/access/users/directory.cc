@@ -34,6 +34,7 @@ uint64_t DigestOf(const auth::PasswordHash& hash) {
 Directory::Directory(catalog::Catalog* catalog, UserLimits limits)
     : catalog_(*catalog), limits_(limits) {
   catalog_.AddKind(EntryKind::kUser, UserValidator(&limits_, &ties_, &tenants_));
+  catalog_.AddKind(EntryKind::kErasure, [](const auto&...) { return absl::OkStatus(); });
   catalog_.AddKind(EntryKind::kRole, RoleValidator(&limits_, &census_));
   catalog_.Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }

@@ -17,6 +17,11 @@ absl::Status NoShardHasSession(const std::string& client_id) {
   return absl::NotFoundError("there is no client '" + client_id + "'");
 }
 
+absl::Status NoShardHasStream(const std::string& name) {
+  return absl::NotFoundError("no node serves a stream '" + name +
+                             "'; see `skeinmqctl streams list`");
+}
+
 struct QueueReading {
   inspect::Question::Left Step(shard::Core* core) {
     if (peek == nullptr) {
@@ -190,8 +195,37 @@ absl::StatusOr<std::shared_ptr<shard::streams::Look>> AdminStoredMessages::ReadS
     if (reading->look != nullptr) return reading->look;
     if (reading->here) return absl::UnavailableError("the stream is loading or busy; try again");
   }
-  return absl::NotFoundError("no node serves a stream '" + name +
-                             "'; see `skeinmqctl streams list`");
+  return NoShardHasStream(name);
+}
+
+absl::StatusOr<std::vector<ReaderLag>> AdminStoredMessages::ListReaders(const std::string& stream) {
+  const auto list = [stream](shard::Core* core) -> std::optional<std::vector<ReaderLag>> {
+    const auto found = core->streams().all().find(stream);
+    if (found == core->streams().all().end()) return std::nullopt;
+    std::vector<ReaderLag> readers;
+    for (const auto& [key, puller] : found->second.pullers)
+      readers.push_back({puller.client_id, puller.filter, found->second.LagOf(puller)});
+    return readers;
+  };
+  return FindOnShards<std::vector<ReaderLag>>(node_.broker(), list, NoShardHasStream(stream));
+}
+
+absl::StatusOr<std::shared_ptr<const shard::streams::Erasure>> AdminStoredMessages::EraseFromStream(
+    const shard::streams::ErasureOrder& order) {
+  using Erasure = std::shared_ptr<const shard::streams::Erasure>;
+  const auto step = [order](Erasure* erasure, shard::Core* core) {
+    shard::streams::Eraser& eraser = core->streams().eraser();
+    if (*erasure == nullptr) *erasure = eraser.Begin(order);
+    return eraser.IsDone(**erasure) ? inspect::Question::Left::kNothing
+                                    : inspect::Question::Left::kWaits;
+  };
+  ASSIGN_OR_RETURN(const auto erasures, AskShards<Erasure>(node_.broker(), Erasure(), step));
+  for (const auto& erasure : erasures) {
+    if (absl::IsNotFound((*erasure)->status)) continue;
+    RETURN_IF_ERROR((*erasure)->status);
+    return *erasure;
+  }
+  return NoShardHasStream(order.stream);
 }
 
 // All shards but that of the target answer NotFound.

@@ -31,6 +31,9 @@ class AdminStoredMessages final : public StoredMessages {
   absl::StatusOr<StreamsReport> SurveyStreams() override;
   absl::StatusOr<std::shared_ptr<shard::streams::Look>> ReadStream(
       const std::string& name, const shard::streams::LookQuery& query) override;
+  absl::StatusOr<std::vector<ReaderLag>> ListReaders(const std::string& stream) override;
+  absl::StatusOr<std::shared_ptr<const shard::streams::Erasure>> EraseFromStream(
+      const shard::streams::ErasureOrder& order) override;
   absl::Status SetReplay(const std::string& target, const session::StreamReader& replay) override;
 
  private:

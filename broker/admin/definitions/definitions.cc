@@ -23,6 +23,7 @@
 #include "broker/server/config/cluster_peers.h"
 #include "broker/server/config/definition_rules.h"
 #include "broker/server/definitions/document.h"
+#include "broker/server/definitions/filter_history.h"
 #include "broker/server/definitions/keeper.h"
 #include "broker/server/definitions/merge.h"
 
@@ -158,6 +159,10 @@ DefinitionResult CommitSteps(UserApi& api, const Request& request, const StepPla
         steps.clear();
         ASSIGN_OR_RETURN(steps, planner(definitions::EntriesOf(table)));
         definitions::AddSteps(steps, table, &plan->batch);
+        const auto is_stream = [](const Step& step) { return step.entry().kind == "streams"; };
+        if (std::ranges::any_of(steps, is_stream) &&
+            ClusterVersionOf(api).value_or(0) >= kStreamSourcesVersion)
+          definitions::AddFilterEdits(steps, table, api.users->catalog().Now(), &plan->batch);
         revision = definitions::RevisionOfDefinitions(table);
         return absl::OkStatus();
       });

@@ -93,6 +93,75 @@ struct ListStreamMessages : Operation {
   using Answer = StreamMessages;
 };
 
+struct ErasedMessages {
+  SKEIN_OBJECT(ErasedMessages, "The figures are of this page. Add up all pages, also empty ones.");
+  SKEIN_FIELD(uint64_t, messages);
+  SKEIN_FIELD(uint64_t, bytes);
+  SKEIN_FIELD(Nullable<std::string>, next,
+              "The cursor of the next page; null: this is the last one.");
+};
+
+struct EraseStreamMessages : Operation {
+  SKEIN_OPERATION(
+      EraseStreamMessages, .method = "DELETE", .path = "/api/v1/streams/{name}/messages",
+      .role = Role::kAdmin, .tag = "messages", .summary = "Erase the messages of a filter",
+      .description =
+          "Repeat it with `cursor` until `next` is null. All nodes then scrub their disks.",
+      .statuses = {{404}, {409, "It needs cluster version 6."}}, .writes_catalog = true);
+  struct Parameters : OfStream {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(std::string, filter, "A topic filter.",
+                {.required = true, .problem = kFilterIsNeeded});
+    SKEIN_FIELD(bool, dry_run, "Only count them.");
+    SKEIN_FIELD(std::string, cursor, "`next` of the page before.");
+    SKEIN_INHERIT(OfStream);
+  };
+  using Nodes = PartsOf<ErasedMessages>;
+  using Answer = ErasedMessages;
+};
+
+struct ScrubDisks : Operation {
+  SKEIN_OPERATION(ScrubDisks, .method = "POST", .path = "/api/v1/scrub", .role = Role::kAdmin,
+                  .tag = "messages",
+                  .summary = "Remove all deleted data from the disks of all nodes",
+                  .description =
+                      "Each node rewrites its files in the background; an offline node does so "
+                      "when it is back.",
+                  .statuses = {{409, "It needs cluster version 6."}}, .writes_catalog = true);
+  using Answer = None;
+};
+
+struct StreamReader {
+  SKEIN_OBJECT(StreamReader);
+  SKEIN_FIELD(Nullable<std::string>, client_id,
+              "That of a replay's target begins with $connector/ or $queue/. null: its node is too "
+              "old to tell.",
+              {.holds = Holds::kClientId});
+  SKEIN_FIELD(Nullable<std::string>, filter, "What it reads of this stream. null: everything.",
+              {.holds = Holds::kTopic});
+  SKEIN_FIELD(uint64_t, lag, "Messages behind it, matching or not.");
+};
+
+struct StreamReaders {
+  SKEIN_OBJECT(StreamReaders);
+  SKEIN_FIELD(std::vector<StreamReader>, readers, "The slowest first.");
+  SKEIN_FIELD(uint64_t, total, "Also those beyond `limit`.");
+};
+
+struct ListStreamReaders : Operation {
+  SKEIN_OPERATION(ListStreamReaders, .method = "GET", .path = "/api/v1/streams/{name}/readers",
+                  .tag = "messages", .summary = "The connected readers of a stream, with their lag",
+                  .statuses = {{404}});
+  struct Parameters : OfStream {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD_OR(size_t, limit, kDefaultRows, "Rows of the answer.",
+                   {.least = 1, .most = kMostRows});
+    SKEIN_INHERIT(OfStream);
+  };
+  using Nodes = PartsOf<StreamReaders>;
+  using Answer = StreamReaders;
+};
+
 struct SeriesChoice {
   SKEIN_REQUEST(SeriesChoice);
   SKEIN_FIELD(std::string, topic, "Default: that of the newest message with a number.");

@@ -167,14 +167,15 @@ struct DeletedTenant {
 };
 
 struct DeleteTenant : Operation {
-  SKEIN_OPERATION(
-      DeleteTenant, .method = "DELETE", .path = "/api/v1/tenants/{name}", .role = Role::kAdmin,
-      .tag = "users",
-      .summary =
-          "Delete a tenant with its users, tokens, sessions, retained messages and dead letters",
-      .statuses = StatusesOfChange(
-          {{202, "Begun. Repeat the request, on any node, until `deleted` is true."}, {404}}),
-      .writes_catalog = true);
+  SKEIN_OPERATION(DeleteTenant, .method = "DELETE", .path = "/api/v1/tenants/{name}",
+                  .role = Role::kAdmin, .tag = "users",
+                  .summary =
+                      "Delete a tenant with its users, tokens, sessions, retained messages, "
+                      "history and dead letters",
+                  .statuses = StatusesOfChange(
+                      {{202, "Begun. Repeat the request, on any node, until `deleted` is true."},
+                       {404}}),
+                  .writes_catalog = true);
   struct Part {  // see tenants::Purged
     SKEIN_OBJECT(Part);
     SKEIN_FIELD(uint64_t, found);

@@ -52,6 +52,12 @@ struct StreamsReport {
   uint64_t quota = 0;  // limits.max_total_queued_bytes, as it is in force
 };
 
+struct ReaderLag {
+  std::string client_id;
+  std::string filter;
+  uint64_t lag = 0;
+};
+
 class StoredMessages {
  public:
   virtual ~StoredMessages() = default;
@@ -73,6 +79,10 @@ class StoredMessages {
   virtual absl::StatusOr<StreamsReport> SurveyStreams() = 0;
   virtual absl::StatusOr<std::shared_ptr<shard::streams::Look>> ReadStream(
       const std::string& name, const shard::streams::LookQuery& query) = 0;
+  virtual absl::StatusOr<std::vector<ReaderLag>> ListReaders(const std::string& stream) = 0;
+  // Returns when the erasure is done, see Eraser::IsDone().
+  virtual absl::StatusOr<std::shared_ptr<const shard::streams::Erasure>> EraseFromStream(
+      const shard::streams::ErasureOrder& order) = 0;
   // See Streams::SetReplay(). Returns when the change is durable.
   virtual absl::Status SetReplay(const std::string& target,
                                  const session::StreamReader& replay) = 0;

@@ -1,4 +1,4 @@
-// Lists streams, their messages and their numbers, and begins and ends replays.
+// Lists streams, their readers, messages and numbers, and begins and ends replays.
 //
 // Purpose: what is below /api/v1/streams; any node answers for the whole cluster. Thread: any of
 // the API's.
@@ -8,6 +8,7 @@
 #include <iterator>
 #include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -94,6 +95,21 @@ Result<ops::Streams> ListAllStreams(const ApiOptions& api, const Call<ops::ListS
   for (auto& [name, row] : rows)
     all.streams.push_back(std::move(row));
   return all;
+}
+
+Result<ops::StreamReaders> ListOwnReaders(const ApiOptions& api,
+                                          const Call<ops::ListStreamReaders>& call) {
+  if (api.stored == nullptr) return Fail(404, kNoStreams);
+  ASSIGN_OR_RETURN(std::vector<ReaderLag> readers, api.stored->ListReaders(call.parameters.name));
+  std::ranges::sort(readers, [](const ReaderLag& one, const ReaderLag& other) {
+    return std::tie(other.lag, one.client_id, one.filter) <
+           std::tie(one.lag, other.client_id, other.filter);
+  });
+  ops::StreamReaders answer{.total = readers.size()};
+  readers.resize(std::min(readers.size(), call.parameters.limit));
+  for (const ReaderLag& each : readers)
+    answer.readers.push_back({ops::OrNull(each.client_id), ops::OrNull(each.filter), each.lag});
+  return answer;
 }
 
 // A message's place is its sequence.
@@ -215,6 +231,7 @@ void AddOwnersRoute(const ApiOptions& api, Router* router) {
 void AddStreamRoutes(const ApiOptions& api, Router* router) {
   router->Add<ops::ListStreams>(&api, ListOwnStreams, ListAllStreams);
   AddOwnersRoute<ops::ListStreamMessages, ListOwnStreamMessages>(api, router);
+  AddOwnersRoute<ops::ListStreamReaders, ListOwnReaders>(api, router);
   AddOwnersRoute<ops::GetStreamSeries, ReadOwnSeries>(api, router);
   AddOwnersRoute<ops::ReplayStream, BeginOwnReplay>(api, router);
   AddOwnersRoute<ops::CancelStreamReplay, CancelOwnReplay>(api, router);

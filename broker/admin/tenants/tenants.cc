@@ -5,6 +5,7 @@
 // last. Each step can be repeated, on any node. Thread: any of the API's. Limits: a DELETE makes up
 // to kDeletePasses passes, and answers 202 if more is left. Errors: a status with {"error": ...}.
 #include "broker/admin/tenants/tenants.h"
+#include "broker/admin/stored/erasure.h"
 
 #include <nlohmann/json.hpp>
 #include <set>
@@ -183,7 +184,8 @@ const char* PurgeEverywhere(UserApi& api, const Call<ops::DeleteTenant>& call) {
   for (const auto& each : GatherParts(api, call, PurgeHere(api, call)).answers) {
     if (!each.value) continue;
     if (each.value->found > 0)
-      return "its sessions, unacknowledged jobs, dead letters and retained messages, or messages "
+      return "its sessions, unacknowledged jobs, dead letters, history and retained messages, or "
+             "messages "
              "in a node's outbox";
     partitions = std::max(partitions, each.value->partitions);
     covered.insert(each.value->covered.begin(), each.value->covered.end());
@@ -193,6 +195,7 @@ const char* PurgeEverywhere(UserApi& api, const Call<ops::DeleteTenant>& call) {
 
 Result<ops::DeletedTenant> EraseTenant(UserApi& api, const Request& request,
                                        const std::string& name, catalog::Revision marked) {
+  ASSIGN_OR_RETURN(const uint32_t version, ClusterVersionOf(api));
   return api.writer.Change<ops::DeletedTenant>(
       request, [&](const catalog::Table& table, UserWriter::Plan* plan, auto* answer) {
         // Another request may have finished the deletion, and the name may have a new tenant.
@@ -201,9 +204,16 @@ Result<ops::DeletedTenant> EraseTenant(UserApi& api, const Request& request,
           plan->batch.changes.push_back({EntryKind::kTenant, name, std::nullopt, marked});
           tenants::EraseTokens(name, table, &plan->batch);
           tenants::AddDeletion(name, api.users->catalog().Now(), table, &plan->batch);
+          if (version >= kErasureVersion) AddScrubOrder(&plan->batch);
           plan->notes.push_back({"tenant.delete", name});
         }
         *answer = {.deleted = true, .warnings = WarningsOfRemains(api, name)};
+        if (version < kErasureVersion) {
+          if (!answer->warnings) answer->warnings.emplace();
+          answer->warnings->emplace_back(
+              "before cluster version 6, its messages in shared streams are only hidden, and no "
+              "disk is scrubbed");
+        }
         return absl::OkStatus();
       });
 }

@@ -11,7 +11,6 @@
 #include "broker/rules/checks.h"
 #include "broker/server/config/formats.h"
 #include "broker/server/definitions/merge.h"
-#include "nlohmann/json.hpp"
 
 namespace skein::definitions {
 namespace {
@@ -120,18 +119,11 @@ config::Config WithFormats(const config::Config& files, const ByKey& all) {
 
 // Returns true if the stream keeps less afterwards.
 bool Shortens(const Entry& before, const Entry& after) {
-  config::Config any_root;
-  const auto read = [&any_root](const Entry& entry) {
-    nlohmann::json fields = nlohmann::json::parse(entry.fields, nullptr, false);
-    if (fields.is_object()) fields.erase("tenant");
-    return Merge(any_root, {{entry.kind, entry.name, fields.dump()}}).config.streams;
-  };
-  const std::vector<DeclaredStream> old = read(before);
-  const std::vector<DeclaredStream> next = read(after);
+  const std::optional<DeclaredStream> old = StreamOf(before);
+  const std::optional<DeclaredStream> next = StreamOf(after);
   // An age of 0 stands for the longest.
-  return !old.empty() && !next.empty() &&
-         (next[0].max_bytes < old[0].max_bytes ||
-          next[0].max_age_seconds - 1 < old[0].max_age_seconds - 1);
+  return old && next &&
+         (next->max_bytes < old->max_bytes || next->max_age_seconds - 1 < old->max_age_seconds - 1);
 }
 
 void WarnOfRetypedFields(const config::PayloadFormat& before, const config::PayloadFormat& after,

@@ -15,6 +15,7 @@ Keeper::Keeper(catalog::Catalog* catalog, const config::Config& files, Logger* l
       files_(std::make_shared<const config::Config>(files)),
       formats_(config::FormatsOf(files)) {
   catalog_.AddKind(EntryKind::kDefinition, CheckRoom);
+  catalog_.AddKind(EntryKind::kStreamFilters, [](const auto&...) { return absl::OkStatus(); });
   catalog_.Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }
 
@@ -34,9 +35,10 @@ void Keeper::Stop() {
 }
 
 void Keeper::OnUpdate(const catalog::Update& update) {
-  if (!update.replaced &&
-      std::ranges::count(update.writes, EntryKind::kDefinition, &catalog::Write::kind) == 0)
-    return;
+  const auto concerns_definitions = [](const catalog::Write& write) {
+    return write.kind == EntryKind::kDefinition || write.kind == EntryKind::kStreamFilters;
+  };
+  if (!update.replaced && std::ranges::none_of(update.writes, concerns_definitions)) return;
   ++updates_;
   Wake();
 }
@@ -106,6 +108,10 @@ void Keeper::Apply(bool for_files) {
       merged.flaws["formats/" + format->spec().name] = std::string(format->status().message());
   }
   formats_.Set(formats);
+  catalog::Batch edits = filter_history_.Follow(table, catalog_.Now(), &merged.config.streams);
+  // After a failure, the next change of definitions or the next start tries again.
+  if (current && !edits.changes.empty())
+    catalog_.Submit(std::move(edits), [](const catalog::Outcome&) {});
   ports_.redefine(merged.config, formats, current);
   LogNewFlaws(merged.flaws);
   const catalog::Revision revision = RevisionOfDefinitions(table);

@@ -21,6 +21,7 @@
 #include "broker/base/log.h"
 #include "broker/base/mutex.h"
 #include "broker/server/definitions/entry.h"
+#include "broker/server/definitions/filter_history.h"
 #include "broker/server/definitions/prepare.h"
 
 namespace skein::definitions {
@@ -86,6 +87,7 @@ class Keeper {
 
   std::mutex applying_;  // guards the next fields
   Ports ports_;
+  FilterHistory filter_history_;
   std::vector<PreparedConnector> of_files_;
   std::vector<PreparedConnector> of_catalog_;  // as of the last table that was current
 

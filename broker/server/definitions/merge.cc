@@ -1,5 +1,6 @@
 #include "broker/server/definitions/merge.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -103,6 +104,15 @@ Merged Merge(const config::Config& files, const std::vector<Entry>& entries, boo
       merged.flaws[entry.key()] = std::move(flaw);
   }
   return merged;
+}
+
+// The tenant is checked against tenants.root, which only the files know.
+std::optional<DeclaredStream> StreamOf(const Entry& entry) {
+  nlohmann::json fields = nlohmann::json::parse(entry.fields, nullptr, false);
+  if (fields.is_object()) fields.erase("tenant");
+  Merged merged = Merge(config::Config(), {{entry.kind, entry.name, fields.dump()}});
+  if (merged.config.streams.empty()) return std::nullopt;
+  return std::move(merged.config.streams.front());
 }
 
 }  // namespace skein::definitions

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,5 +28,8 @@ struct Merged {
 
 // confirmed: the entries are known to be current.
 Merged Merge(const config::Config& files, const std::vector<Entry>& entries, bool confirmed = true);
+// Returns the stream of an entry of that kind, without its tenant. Returns nothing if it is
+// unusable.
+std::optional<DeclaredStream> StreamOf(const Entry& entry);
 
 }  // namespace skein::definitions

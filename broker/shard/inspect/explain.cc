@@ -235,6 +235,7 @@ void Explain::AddStreams(const ShardState& state) {
   };
   for (const uint32_t position : state.env.definitions.Of(query_.topic).streams) {
     const DeclaredStream& stream = state.env.options.streams[position];
+    if (std::ranges::none_of(stream.from, matches)) continue;  // it has given the topic up
     const std::string id = session::StreamIdOf(stream.name);
     const session::PartitionId partition = clients::PartitionOf(id, state.env.options.partitions);
     const bool away = !state.cluster.IsServed(partition);

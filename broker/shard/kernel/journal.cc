@@ -17,6 +17,8 @@ void Journal::CountPayloads(const session::RecordBody& body, session::Session* s
     return;
   } else if (const auto* completed = std::get_if<session::Completed>(&body)) {
     session->RemovePayload(completed->sequence);
+  } else if (const auto* erased = std::get_if<session::Erased>(&body)) {
+    session->RemovePayload(erased->sequence);
   } else if (const auto* dropped = std::get_if<session::DroppedOldest>(&body)) {
     SKEIN_CHECK(dropped->messages == 1 || session->of_stream);
     for (uint64_t back = dropped->messages; back > 0; --back)

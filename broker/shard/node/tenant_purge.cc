@@ -1,5 +1,6 @@
 #include "broker/shard/node/tenant_purge.h"
 
+#include "broker/base/cluster_version.h"
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/kernel/group_names.h"
 #include "broker/shard/node/core.h"
@@ -20,7 +21,8 @@ inspect::Question::Left TenantPurge::Step(Core* core) {
     case Phase::kRetained:
       return RemoveRetained(core);
     case Phase::kSync:
-      if (core->state().journal.durable() < last_record_) return Left::kWaits;
+      if (!CollectErasures(core) || core->state().journal.durable() < last_record_)
+        return Left::kWaits;
       if (core->state().cluster.moves() != moves_) result_.covered.clear();
       ForgetClients(core);
       return Left::kNothing;
@@ -93,6 +95,7 @@ inspect::Question::Left TenantPurge::RemoveDeadLetters(Core* core) {
     sweeping_ = false;
   }
   result_.found += dead_letters_.size();
+  BeginErasures(core);
   if (env.options.id != 0) {
     BeginSync(core);
   } else {
@@ -100,6 +103,23 @@ inspect::Question::Left TenantPurge::RemoveDeadLetters(Core* core) {
     phase_ = Phase::kRetained;
   }
   return inspect::Question::Left::kMore;
+}
+
+// A stream may have had the tenant's topics under an earlier `from`, so all are searched.
+void TenantPurge::BeginErasures(Core* core) {
+  if (core->state().env.ClusterVersion() < kErasureVersion) return;
+  for (const auto& [name, stream] : core->streams().all())
+    erasures_.push_back(
+        core->streams().eraser().Begin({name, prefix_ + "+/#", streams::Eraser::kResume}));
+}
+
+bool TenantPurge::CollectErasures(Core* core) {
+  for (; !erasures_.empty(); erasures_.pop_back()) {
+    const streams::Erasure& erasure = *erasures_.back();
+    if (!core->streams().eraser().IsDone(erasure)) return false;
+    if (erasure.messages > 0 || erasure.next != 0 || !erasure.status.ok()) ++result_.found;
+  }
+  return true;
 }
 
 // A client that was refused may have only the user name that it has claimed.

@@ -7,6 +7,7 @@
 #include "broker/routing/topic.h"
 #include "broker/session/job_labels.h"
 #include "broker/shard/groups/queue_names.h"
+#include "broker/shard/publish/moving_topics.h"
 
 namespace skein::shard::publish {
 namespace {
@@ -77,7 +78,8 @@ void Fanout::MatchTaps(std::string_view topic) {
   if (taps_.empty()) return;
   for (const uint32_t position : env_.definitions.Of(topic).streams) {
     const auto tap = taps_.find(env_.options.streams[position].name);
-    if (tap != taps_.end()) matches_.plain.push_back(&tap->second);
+    if (tap != taps_.end() && StreamTakes(env_, position, topic))
+      matches_.plain.push_back(&tap->second);
   }
 }
 

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/groups/queue_names.h"
+#include "broker/shard/publish/moving_topics.h"
 #include "broker/shard/topology/partition_of.h"
 
 namespace skein::shard::publish {
@@ -69,6 +70,7 @@ void Planner::PlanUnservedQueues(const mqtt::Message& message) {
 PartitionSet Planner::StreamsOf(const mqtt::Message& message) const {
   PartitionSet partitions;
   for (const uint32_t position : env_.definitions.Of(message.topic()).streams) {
+    if (!StreamTakes(env_, position, message.topic())) continue;
     const std::string id = session::StreamIdOf(env_.options.streams[position].name);
     partitions.Add(clients::PartitionOf(id, env_.options.partitions));
   }

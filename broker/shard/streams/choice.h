@@ -26,22 +26,25 @@ class Choice {
   size_t source() const { return candidates_[asked_].source; }
   const std::string& stream() const { return candidates_[asked_].stream; }
   const session::StreamPosition& position() const { return candidates_[asked_].position; }
-  // Takes the answer, and gives the source this stream if it is the best so far. Returns false if
+  // Takes the answer. Returns false if
   // the stream has to be asked again.
-  bool Judge(const Env& env, const StreamPage& page, session::StreamReader* reader);
+  bool Judge(const Env& env, const StreamPage& page, const session::StreamReader& reader);
   // Turns to the next candidate. Returns false after the last.
   bool Advance() { return ++asked_ < candidates_.size(); }
+  // Gives each part its streams, the oldest first, up to one that has all later messages.
+  void Decide(std::vector<session::StreamSource>* sources);
 
  private:
   struct Candidate {
     size_t source;
     std::string stream;
     session::StreamPosition position;
+    bool steady;  // it has not given the part up
+    Moment first = kEndOfTime;
   };
 
   std::vector<Candidate> candidates_;  // by source; the preferred stream comes first
   size_t asked_ = 0;
-  Moment oldest_;  // first message among the source's candidates that have answered
 };
 
 }  // namespace skein::shard::streams

@@ -47,6 +47,7 @@ void Keeper::AddMark(session::PartitionId partition, const session::StoredEntry&
     } else {
       stream.marks.push_back(*mark);
       stream.closed_bytes += mark->bytes;
+      stream.erased += mark->erased;
     }
   }
 }
@@ -113,8 +114,12 @@ void Keeper::BeginLife(Stream* stream) {
 
 void Keeper::Append(Stream* stream, const StreamMark& mark) {
   stream->marks.push_back(mark);
-  journal_.Append({stream->session.key.partition},
-                  session::PutEntry{EntryKind::kStreamMark, KeyOfMark(*stream, mark),
+  Store(*stream, mark);
+}
+
+void Keeper::Store(const Stream& stream, const StreamMark& mark) {
+  journal_.Append({stream.session.key.partition},
+                  session::PutEntry{EntryKind::kStreamMark, KeyOfMark(stream, mark),
                                     session::EncodeStreamMark(mark)});
 }
 
@@ -126,6 +131,7 @@ void Keeper::Drop(Stream* stream, std::optional<session::Room> bound, Goes goes)
   uint64_t freed = 0;
   for (; marks.size() > 1 && goes(marks[1], freed); marks.pop_front()) {
     freed += marks[1].bytes;
+    stream->erased -= marks[1].erased;
     journal_.Append({stream->session.key.partition},
                     session::EraseEntry{EntryKind::kStreamMark, KeyOfMark(*stream, marks[0])});
   }
@@ -203,6 +209,33 @@ void Keeper::CloseStretch(Stream* stream) {
                   bytes - std::exchange(stream->closed_bytes, bytes),
                   std::exchange(notes.lowest, kNever), std::exchange(notes.highest, 0), env_.now});
   stream->opened_at = kNever;
+}
+
+// Only a mark can count erased messages, so an open stretch is closed first.
+void Keeper::Erase(Stream* stream, std::span<const session::StoredDelivery> messages) {
+  if (messages.empty()) return;
+  session::Session& session = stream->session;
+  if (messages.back().sequence >= stream->marks.back().sequence) CloseStretch(stream);
+  for (auto each = messages.begin(); each != messages.end();) {
+    StreamMark& mark =
+        *std::ranges::upper_bound(stream->marks, each->sequence, {}, &StreamMark::sequence);
+    for (; each != messages.end() && each->sequence < mark.sequence; ++each) {
+      journal_.Record(
+          session, session::Erased{each->sequence, each->cost, each->message->topic(), each->body},
+          nullptr);
+      journal_.queues().Omit(session.key, each->sequence);
+      const uint64_t bytes = std::min(each->cost, mark.bytes);
+      session.UncountStored(bytes);
+      mark.bytes -= bytes;
+      stream->closed_bytes -= bytes;
+      ++mark.erased;
+      ++stream->erased;
+    }
+    Store(*stream, mark);
+  }
+  session.stored.last_lsn = journal_.last();
+  stream->next_ends.emplace_back(journal_.last(), session.last_sequence() + 1);
+  busy_.emplace(session.slot(), stream);
 }
 
 // --- quotas ---

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "broker/shard/kernel/services.h"
@@ -37,16 +38,20 @@ class Keeper : private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
   bool OnDurable(session::Lsn durable);
   void TakePages();
 
- private:
   bool MayChange(const Stream& stream) const {
     return !stream.first_mark && cluster_.Serves(stream.session.key);
   }
+  // Needs MayChange(), and messages that the stream still has, in ascending order.
+  void Erase(Stream* stream, std::span<const session::StoredDelivery> messages);
+
+ private:
   void Visit(Stream* stream);
   void ReadTail(Stream* stream);
   void BeginLife(Stream* stream);
   void Keep(Stream* stream, const DeclaredStream& declared);
   void CloseStretch(Stream* stream);
   void Append(Stream* stream, const session::StreamMark& mark);
+  void Store(const Stream& stream, const session::StreamMark& mark);
   // Removes the oldest stretches while goes(mark, bytes that are freed so far) holds.
   template <class Goes>
   void Drop(Stream* stream, std::optional<session::Room> bound, Goes goes);

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "broker/shard/streams/server.h"
-#include "broker/shard/streams/sources.h"
 #include "broker/shard/streams/wish.h"
 #include "broker/shard/topology/partition_of.h"
 
@@ -127,11 +126,13 @@ Readers::Active& Readers::Restart(Session& session, StreamReader* reader,
                                   std::optional<Choice> choice) {
   Active& last = active_.at(reader->id);
   const publish::Asker gate = std::exchange(last.gate, {});
-  const std::tuple kept(last.added_at, last.suback, last.unrecorded, last.adapted);
+  std::tuple kept(last.added_at, last.suback, last.unrecorded, last.adapted,
+                  std::move(last.recent));
   Rest(reader->id);
   Active& next = Activate(session, reader, std::move(choice));
   next.gate = gate;
-  std::tie(next.added_at, next.suback, next.unrecorded, next.adapted) = kept;
+  std::tie(next.added_at, next.suback, next.unrecorded, next.adapted, next.recent) =
+      std::move(kept);
   return next;
 }
 
@@ -145,6 +146,7 @@ bool Readers::Adapt(Session& session, StreamReader* reader, std::optional<size_t
   Active& active = active_.at(reader->id);
   if (std::exchange(active.adapted, true) && !passed) return false;
   const Adapted result = AdaptSources(env_, reader, passed);
+  active.recent.Fit(env_, *reader);
   if (result == Adapted::kUnchanged && !active.choice) return false;
   if (result == Adapted::kReplaced) NoteMissed(session, reader, StreamReader::kUnknown);
   Record(session, *reader, &Restart(session, reader, Choice::For(env_, *reader)));
@@ -221,7 +223,8 @@ void Readers::Ask(const Session& session, const StreamReader& reader, Active* ac
   mail_.Post(owner, StreamRequest{reads ? StreamRequest::Kind::kRead : StreamRequest::Kind::kRenew,
                                   reader.id + index, pull.stream(), FilterToAsk(reader, source),
                                   pull.holds() ? pull.page().next : open.from,
-                                  std::string(HolderOfReaders(session))});
+                                  std::string(HolderOfReaders(session)),
+                                  std::string(session.client_id())});
 }
 
 void Readers::OnPage(StreamPage page) {
@@ -255,8 +258,8 @@ void Readers::OnPage(StreamPage page) {
 
 void Readers::OnCandidatesPage(Session& session, StreamReader* reader, const StreamPage& page) {
   Active& active = active_.at(reader->id);
-  if (!active.choice->Judge(env_, page, reader)) return Ask(session, *reader, &active, 0);
-  if (!active.choice->Advance()) active.choice.reset();
+  if (!active.choice->Judge(env_, page, *reader)) return Ask(session, *reader, &active, 0);
+  if (!active.choice->Advance()) std::exchange(active.choice, {})->Decide(&reader->sources);
   Restart(session, reader, std::move(active.choice));
 }
 
@@ -414,8 +417,10 @@ bool Readers::GiveMessages(Session& session, StreamReader* reader, Active* activ
     const StreamPage::Entry& entry = *pull.head();
     if (reader->replay) {
       if (entry.sequence < reader->replay->end && !feeder_.Refill(session, reader, entry)) break;
-    } else if (BelongsTo(env_, *reader, *index, entry.message->topic())) {
+    } else if (BelongsTo(env_, *reader, *index, entry.message->topic(), MomentOf(entry).first) &&
+               !active->recent.Has(*entry.message)) {
       if (!feeder_.GiveToClient(session, reader, entry)) break;
+      active->recent.Add(*entry.message);
       CountToPace(session, active->holder, entry.message->cost());
     }
     StreamSource& source = reader->sources[*index];

@@ -25,6 +25,7 @@
 #include "broker/shard/streams/choice.h"
 #include "broker/shard/streams/feeder.h"
 #include "broker/shard/streams/pull.h"
+#include "broker/shard/streams/sources.h"
 #include "broker/shard/topology/holdings.h"
 
 namespace skein::shard::streams {
@@ -81,6 +82,7 @@ class Readers
     // their index.
     std::vector<Pull> pulls = {};
     std::optional<Choice> choice = {};
+    RecentMessages recent = {};
     bool adapted = false;  // its sources fit the declared streams
     bool queued = false;   // in `with_page_`
     TimeMs page_at = 0;    // of the last page with messages

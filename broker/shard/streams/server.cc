@@ -45,7 +45,8 @@ void Server::OnRequest(ShardAddress from, const StreamRequest& request) {
     const UserKey holder = KeyOfUser(request.holder);
     if (!HasPlaceFor(stream, holder)) return refuse(StreamPage::Status::kTooManyReaders);
     // It joins at the back, or a holder would gain turns by subscribing again.
-    stream.pullers.emplace(key, Puller{from, request.reader, holder}).first->second.turn = turns_;
+    stream.pullers.emplace(key, Puller{from, request.reader, holder, request.client_id})
+        .first->second.turn = turns_;
   }
   Puller& puller = stream.pullers.at(key);
   puller.filter = request.filter;

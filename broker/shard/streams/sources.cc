@@ -6,8 +6,11 @@
 #include <map>
 #include <span>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
+#include "absl/hash/hash.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/cluster_version.h"
 #include "broker/routing/topic.h"
 
@@ -19,6 +22,8 @@ using session::StreamSource;
 
 // Another node may keep a new topic so long before this one knows of it.
 constexpr TimeMs kDefinitionLagMs = 60'000;
+// All publishers have learnt of an edit so long after its FormerFilters::until.
+constexpr TimeMs kEditLagMs = 10'000;
 
 // Returns the filter of the topics that match both. They must overlap.
 std::string CommonPartOf(std::string_view first, std::string_view second) {
@@ -67,6 +72,44 @@ bool KeepsAll(const DeclaredStream* stream, const std::vector<std::string>& part
          });
 }
 
+// Returns the first time after `since` at which the stream gave the part up, or kNever.
+TimeMs GivenUpAt(const DeclaredStream& stream, std::string_view part, TimeMs since) {
+  TimeMs kept_until = kNever;
+  for (const FormerFilters& former : stream.former) {
+    if (former.until <= since) continue;
+    if (AnyCovers(former.from, part)) {
+      kept_until = former.until;
+    } else if (kept_until != kNever) {
+      return kept_until;
+    }
+  }
+  return AnyCovers(stream.from, part) ? kNever : kept_until;
+}
+
+bool KeepsSteadily(const DeclaredStream* stream, const std::string& part, TimeMs since) {
+  return KeepsAll(stream, {part}) && GivenUpAt(*stream, part, since) == kNever;
+}
+
+// Returns false also shortly after the stream has taken the topic back, because some publishers may
+// not know that yet. A topic's first messages need no such doubt: an older stream would serve them.
+bool SurelyKept(const DeclaredStream& stream, std::string_view topic, TimeMs time) {
+  bool had = false;
+  TimeMs back_at = 0;
+  for (const FormerFilters& former : stream.former) {
+    const bool keeps = routing::TopicMatchesAny(topic, former.from);
+    if (time < former.until) return keeps && time >= back_at;
+    if (had && !keeps) back_at = former.until + kEditLagMs;
+    had |= keeps;
+  }
+  return routing::TopicMatchesAny(topic, stream.from) && time >= back_at;
+}
+
+size_t HashOfIdentity(const mqtt::Message& message) {
+  const mqtt::Identity identity = message.identity();
+  const std::tuple all(identity.time, identity.serial, AsAbsl(message.topic()));
+  return absl::Hash<std::remove_const_t<decltype(all)>>()(all);
+}
+
 bool HasOneSource(const Env& env, const StreamReader& reader) {
   return HasNamedStream(env, reader) || env.ClusterVersion() < kStreamSourcesVersion;
 }
@@ -78,26 +121,32 @@ bool HasRival(const Env& env, const StreamSource& source) {
   });
 }
 
-bool AnyServes(const Env& env, std::span<const StreamSource> sources, const std::string& part) {
+bool AnyServes(const Env& env, std::span<const StreamSource> sources, const std::string& part,
+               TimeMs since) {
   return std::ranges::any_of(sources, [&](const StreamSource& source) {
     return AnyCovers(source.filters, part) &&
-           KeepsAll(FindStream(env.options.streams, source.stream), {part});
+           KeepsSteadily(FindStream(env.options.streams, source.stream), part, since);
   });
 }
 
-// Appends a source for each kept part of the filter that is `wanted`, and that no source serves.
-// Returns false if there is none.
+// Appends sources for each kept part that is `wanted`, and that no source serves: the streams that
+// have given it up, and one that keeps it. Returns false if there is none.
 template <class Wanted>
-bool AddSources(const Env& env, const std::string& filter, TimeMs since, Wanted wanted,
+bool AddSources(const Env& env, const Coverage& coverage, TimeMs since, Wanted wanted,
                 std::vector<StreamSource>* sources) {
   const size_t before = sources->size();
-  const Coverage coverage(env, filter);
   for (const std::string& part : coverage.Parts()) {
-    if (AnyServes(env, *sources, part) || !wanted(part)) continue;
+    if (AnyServes(env, *sources, part, coverage.since()) || !wanted(part)) continue;
+    std::vector<std::string> streams = coverage.FormerKeepersOf(part);
+    for (const StreamSource& source : *sources) {
+      if (AnyCovers(source.filters, part)) std::erase(streams, source.stream);
+    }
     const std::vector<std::string> keepers = coverage.KeepersOf(part);
-    if (keepers.empty()) continue;
-    sources->push_back({keepers.front(), {part}});
-    sources->back().BeginAt(since, env.now);
+    if (!keepers.empty()) streams.push_back(keepers.front());
+    for (std::string& stream : streams) {
+      sources->push_back({std::move(stream), {part}});
+      sources->back().BeginAt(since, env.now);
+    }
   }
   return sources->size() > before;
 }
@@ -119,26 +168,44 @@ bool TakeOneSource(const Env& env, TimeMs since, StreamReader* reader) {
   return false;
 }
 
-// Appends the source unless it is lost, and then successors for the topics that it no longer gets.
-// A later, wider source cannot take those over, because it has skipped their messages. Returns true
-// if some topics have changed their stream.
-bool KeepOrReplace(const Env& env, std::span<const StreamSource> rest, bool passed,
-                   std::vector<StreamSource>* sources) {
+// Returns the index of the source's last successor, or its own. Only a successor comes after a
+// source that covers one of its filters.
+size_t LastSuccessorOf(std::span<const StreamSource> sources, size_t index) {
+  const auto succeeds = [&](const std::string& later) {
+    return AnyCovers(sources[index].filters, later);
+  };
+  size_t last = sources.size() - 1;
+  while (last > index && std::ranges::none_of(sources[last].filters, succeeds))
+    --last;
+  return last;
+}
+
+// Appends successors for the topics that the first of `rest` no longer gets. A later, wider source
+// cannot take those over, because it has skipped their messages.
+Adapted AddSuccessors(const Env& env, std::span<const StreamSource> rest, bool lost,
+                      std::vector<StreamSource>* sources) {
   const StreamSource& source = rest.front();
   const DeclaredStream* const stream = FindStream(env.options.streams, source.stream);
-  const bool lost = passed || stream == nullptr;
-  if (!lost) sources->push_back(source);
-  bool replaced = lost;
+  // With the time of the edit, BelongsTo() tells where the successor begins.
+  const bool exact = !lost && !stream->former.empty();
+  const TimeMs since = exact ? std::max<TimeMs>(source.reached - kEditLagMs, 0) : source.reached;
+  bool added = false;
   for (const std::string& filter : source.filters) {
-    if (!lost && KeepsAll(stream, {filter})) continue;
+    if (!lost && KeepsSteadily(stream, filter, since)) continue;
     const auto lacks_successor = [&](const std::string& part) {
-      return lost || std::ranges::none_of(rest.subspan(1), [&part](const StreamSource& later) {
-               return std::ranges::count(later.filters, part) > 0;
-             });
+      const auto succeeds = [&](const std::string& later) {
+        return routing::FilterCovers(filter, later) && routing::FilterCovers(later, part);
+      };
+      return std::ranges::none_of(rest.subspan(1), [&succeeds](const StreamSource& later) {
+        return std::ranges::any_of(later.filters, succeeds);
+      });
     };
-    replaced |= AddSources(env, filter, source.reached, lacks_successor, sources);
+    const TimeMs given_up = exact ? GivenUpAt(*stream, filter, since) : kNever;
+    const TimeMs begin = given_up == kNever ? since : given_up - 1;
+    added |= AddSources(env, Coverage(env, filter, begin), begin, lacks_successor, sources);
   }
-  return replaced;
+  if (lost || (added && !exact)) return Adapted::kReplaced;
+  return added ? Adapted::kExtended : Adapted::kUnchanged;
 }
 
 }  // namespace
@@ -147,16 +214,27 @@ bool KeepsSome(const DeclaredStream& stream, std::string_view filter) {
   return AnyOverlaps(stream.from, filter);
 }
 
+bool EverKeptSome(const DeclaredStream& stream, std::string_view filter) {
+  return KeepsSome(stream, filter) ||
+         std::ranges::any_of(stream.former, [filter](const auto& former) {
+           return AnyOverlaps(former.from, filter);
+         });
+}
+
 bool HasNamedStream(const Env& env, const StreamReader& reader) {
   return reader.replay ||
          env.tenants.WithoutPrefix(reader.key).starts_with(session::kStreamIdPrefix);
 }
 
-Coverage::Coverage(const Env& env, std::string_view filter) {
+Coverage::Coverage(const Env& env, std::string_view filter, TimeMs since)
+    : since_(env.ClusterVersion() < kStreamSourcesVersion ? kNever : since) {
   for (const DeclaredStream& stream : env.options.streams) {
-    if (!KeepsSome(stream, filter)) continue;
+    if (!EverKeptSome(stream, filter)) continue;
     streams_.push_back(&stream);
     AddMissing(CommonPartsOf(stream.from, filter), &kept_);
+    for (const FormerFilters& former : stream.former) {
+      if (former.until > since_) AddMissing(CommonPartsOf(former.from, filter), &kept_);
+    }
   }
   std::map<const DeclaredStream*, std::tuple<ptrdiff_t, uint32_t, uint64_t>> ranks;
   for (const DeclaredStream* const stream : streams_) {
@@ -187,15 +265,24 @@ std::vector<std::string> Coverage::KeepersOf(std::string_view part) const {
   const std::vector<std::string> kept = CommonPartsOf(kept_, part);
   std::vector<std::string> names;
   for (const DeclaredStream* const stream : streams_) {
-    if (!kept.empty() && KeepsAll(stream, kept)) names.push_back(stream->name);
+    if (!kept.empty() && KeepsAll(stream, kept) && GivenUpAt(*stream, part, since_) == kNever)
+      names.push_back(stream->name);
+  }
+  return names;
+}
+
+std::vector<std::string> Coverage::FormerKeepersOf(const std::string& part) const {
+  std::vector<std::string> names;
+  for (const DeclaredStream* const stream : streams_) {
+    if (GivenUpAt(*stream, part, since_) != kNever) names.push_back(stream->name);
   }
   return names;
 }
 
 bool PlanSources(const Env& env, TimeMs since, StreamReader* reader) {
-  return HasOneSource(env, *reader)
-             ? TakeOneSource(env, since, reader)
-             : AddSources(env, reader->filter, since, AnyPart, &reader->sources);
+  return HasOneSource(env, *reader) ? TakeOneSource(env, since, reader)
+                                    : AddSources(env, Coverage(env, reader->filter, since), since,
+                                                 AnyPart, &reader->sources);
 }
 
 Adapted AdaptSources(const Env& env, StreamReader* reader, std::optional<size_t> passed) {
@@ -208,15 +295,27 @@ Adapted AdaptSources(const Env& env, StreamReader* reader, std::optional<size_t>
   if (passed && (old[*passed].reached == 0 || !HasRival(env, old[*passed])))
     return Adapted::kUnchanged;
   std::vector<StreamSource> sources;
-  bool replaced = false;
-  for (size_t index = 0; index < old.size(); ++index)
-    replaced |= KeepOrReplace(env, old.subspan(index), index == passed, &sources);
+  Adapted result = Adapted::kUnchanged;
+  const auto is_lost = [&](size_t index) {
+    return index == passed || FindStream(env.options.streams, old[index].stream) == nullptr;
+  };
+  // A new successor comes after the others, or it would repeat what those have given.
+  std::multimap<size_t, size_t> by_last_successor;
+  for (size_t index = old.size(); index-- > 0;)
+    by_last_successor.emplace(LastSuccessorOf(old, index), index);
+  for (size_t index = 0; index < old.size(); ++index) {
+    if (!is_lost(index)) sources.push_back(old[index]);
+    for (auto [each, end] = by_last_successor.equal_range(index); each != end; ++each)
+      result = std::max(
+          result, AddSuccessors(env, old.subspan(each->second), is_lost(each->second), &sources));
+  }
   const TimeMs newest = std::ranges::max_element(old, {}, &StreamSource::reached)->reached;
   const TimeMs since = std::max<TimeMs>(newest - kDefinitionLagMs, 0);
-  const bool extended = AddSources(env, reader->filter, since, AnyPart, &sources);
-  if (sources.empty() || (!replaced && !extended)) return Adapted::kUnchanged;
+  if (AddSources(env, Coverage(env, reader->filter, newest), since, AnyPart, &sources))
+    result = std::max(result, Adapted::kExtended);
+  if (sources.empty() || result == Adapted::kUnchanged) return Adapted::kUnchanged;
   reader->sources = std::move(sources);
-  return replaced ? Adapted::kReplaced : Adapted::kExtended;
+  return result;
 }
 
 void JoinSources(std::vector<StreamSource>* sources) {
@@ -232,7 +331,11 @@ void JoinSources(std::vector<StreamSource>* sources) {
     const auto later = std::find_if(one + 1, sources->end(), ends_search);
     if (later == sources->end() || !is_twin(*later)) continue;
     for (std::string& part : one->filters) {
-      if (!AnyCovers(later->filters, part)) later->filters.push_back(std::move(part));
+      // AddSuccessors() knows a successor by its part.
+      const bool succeeds = std::any_of(
+          sources->begin(), one,
+          [&part](const StreamSource& earlier) { return AnyCovers(earlier.filters, part); });
+      if (succeeds || !AnyCovers(later->filters, part)) later->filters.push_back(std::move(part));
     }
     one = sources->erase(one);
   }
@@ -244,14 +347,35 @@ const std::string& FilterToAsk(const StreamReader& reader, size_t source) {
 }
 
 // A stream that is not declared here may still be in the catalog, so it keeps its topics.
-bool BelongsTo(const Env& env, const StreamReader& reader, size_t source, std::string_view topic) {
+bool BelongsTo(const Env& env, const StreamReader& reader, size_t source, std::string_view topic,
+               TimeMs time) {
   const auto own = reader.sources.begin() + static_cast<ptrdiff_t>(source);
   if (own->filters.size() > 1 && !routing::TopicMatchesAny(topic, own->filters)) return false;
   return std::none_of(reader.sources.begin(), own, [&](const StreamSource& earlier) {
     if (!routing::TopicMatchesAny(topic, earlier.filters)) return false;
+    if (earlier.stream == own->stream) return true;
     const DeclaredStream* const stream = FindStream(env.options.streams, earlier.stream);
-    return stream == nullptr || routing::TopicMatchesAny(topic, stream->from);
+    return stream == nullptr || SurelyKept(*stream, topic, time);
   });
+}
+
+void RecentMessages::Fit(const Env& env, const StreamReader& reader) {
+  const auto is_edited = [&env](const StreamSource& source) {
+    const DeclaredStream* const stream = FindStream(env.options.streams, source.stream);
+    return stream != nullptr && !stream->former.empty();
+  };
+  if (!hashes_ && reader.sources.size() > 1 && std::ranges::any_of(reader.sources, is_edited))
+    hashes_.emplace();
+}
+
+bool RecentMessages::Has(const mqtt::Message& message) const {
+  return hashes_ && std::ranges::find(*hashes_, HashOfIdentity(message)) != hashes_->end();
+}
+
+void RecentMessages::Add(const mqtt::Message& message) {
+  if (!hashes_ || !message.has_identity()) return;
+  if (hashes_->size() == kMost) hashes_->pop_front();
+  hashes_->push_back(HashOfIdentity(message));
 }
 
 bool HasStreamIn(const std::vector<DeclaredStream>& streams, const StreamReader& reader) {

@@ -1,15 +1,18 @@
 // Which streams serve a reader's filter (docs/adr/0076).
 //
-// Purpose: divides the filter among the streams by topic. Each stream has a topic's messages from
-// some time until now, so the stream that reaches furthest back has all that the others have.
-// Invariant: a kept topic belongs to the reader's first source that has a matching filter, and
-// whose stream keeps it. New sources come last. So a new stream or filter takes no topic from the
-// stream that serves it, and causes neither a gap nor a repeat. Thread: confined to the shard.
-// Limits: quadratic in the declared filters that overlap the reader's; kMaxParts. A replay, a
-// reader that names its stream, and all readers below kStreamSourcesVersion have one source.
+// Purpose: divides the filter among the streams by topic. A stream that never gives a topic up has
+// its messages from some time until now, so the one that reaches furthest back has all that the
+// others have. A stream that has given the topic up comes before it if it reaches further back.
+// Invariant: a message belongs to the reader's first source that has a matching filter, and
+// whose stream kept the topic at the message's time. A source for new topics comes last, and a
+// successor takes the place of the source that it follows. So a new stream or filter takes no topic
+// from the stream that serves it, and causes neither a gap nor a repeat. Thread: confined to the
+// shard. Limits: quadratic in the declared filters that overlap the reader's; kMaxParts. A replay,
+// a reader that names its stream, and all readers below kStreamSourcesVersion have one source.
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,22 +29,32 @@ bool KeepsSome(const DeclaredStream& stream, std::string_view filter);
 // Returns true if the reader is a replay, or its client has named the stream.
 bool HasNamedStream(const Env& env, const session::StreamReader& reader);
 
-// What the declared streams keep of one filter.
+// Returns true if the stream keeps some topics of the filter, or has kept them.
+bool EverKeptSome(const DeclaredStream& stream, std::string_view filter);
+
+// What the declared streams have kept of one filter since some time.
 class Coverage {
  public:
   // Beyond so many parts, the topics that two filters have in common get no part of their own.
   static constexpr size_t kMaxParts = 256;
 
-  Coverage(const Env& env, std::string_view filter);
+  // since: kNever leaves out all former filters.
+  Coverage(const Env& env, std::string_view filter, TimeMs since = kNever);
+
+  TimeMs since() const { return since_; }
 
   // Returns the kept filters, and what they have in common. A part comes before those that contain
   // it, so all streams that keep a topic keep its first matching part.
   std::vector<std::string> Parts() const;
-  // Returns the streams that keep all that is kept of the part. Those that keep most of the whole
-  // filter come first, and then those with the longest max_age and the largest max_bytes.
+  // Returns the streams that keep all that is kept of the part, and have not given it up in
+  // between. Those that keep most of the whole filter come first, and then those with the longest
+  // max_age and the largest max_bytes.
   std::vector<std::string> KeepersOf(std::string_view part) const;
+  // Returns the streams that have given the part up, also if they keep it again.
+  std::vector<std::string> FormerKeepersOf(const std::string& part) const;
 
  private:
+  TimeMs since_;
   std::vector<const DeclaredStream*> streams_;
   std::vector<std::string> kept_;
 };
@@ -51,7 +64,7 @@ bool PlanSources(const Env& env, TimeMs since, session::StreamReader* reader);
 
 enum class Adapted {
   kUnchanged,
-  kExtended,  // by topics that no source had
+  kExtended,  // by topics that no source had, or that a source has given up at a known time
   kReplaced,  // another stream continues some topics from a time, which is not exact
 };
 // Makes the sources fit the declared streams. A reader keeps its last sources if nothing can
@@ -64,9 +77,26 @@ void JoinSources(std::vector<session::StreamSource>* sources);
 
 // Returns the filter with which the source's stream is asked.
 const std::string& FilterToAsk(const session::StreamReader& reader, size_t source);
-// Returns true if a topic that matches FilterToAsk() belongs to the source.
+// Returns true if a message that matches FilterToAsk() belongs to the source. Shortly after an
+// edit, it can belong to two. time: of the message; kNever: of a future one.
 bool BelongsTo(const Env& env, const session::StreamReader& reader, size_t source,
-               std::string_view topic);
+               std::string_view topic, TimeMs time);
+
+// The last messages of a reader with an edited stream. Nodes learn of an edit at different times,
+// so only a message's identity tells if two streams have it. Merging by time keeps the two close
+// together.
+class RecentMessages {
+ public:
+  static constexpr size_t kMost = 1'024;
+
+  // Nothing is remembered unless two of the reader's sources can have the same message.
+  void Fit(const Env& env, const session::StreamReader& reader);
+  bool Has(const mqtt::Message& message) const;
+  void Add(const mqtt::Message& message);
+
+ private:
+  std::optional<std::deque<size_t>> hashes_;
+};
 
 // Returns true if one of the reader's streams is among those.
 bool HasStreamIn(const std::vector<DeclaredStream>& streams, const session::StreamReader& reader);

@@ -38,4 +38,9 @@ uint64_t Stream::Locate(session::StreamPosition* position) const {
   return first - std::exchange(position->next, first);
 }
 
+uint64_t Stream::LagOf(const Puller& puller) const {
+  const uint64_t next = puller.asks ? puller.at.next : std::max(puller.asked.next, oldest());
+  return end - std::min(end, next);
+}
+
 }  // namespace skein::shard::streams

@@ -25,6 +25,7 @@ struct Puller {
   ShardAddress shard;
   uint64_t reader = 0;
   UserKey holder = 0;
+  std::string client_id = {};  // empty: its node is of release 5ea6ad70
   std::string filter = {};
   session::StreamPosition asked = {};
   session::StreamPosition at = {};  // nothing between the two matches
@@ -55,6 +56,8 @@ struct Stream {
   // Makes the position one of this life, and of a message that is still here. Returns
   // StreamReader::missed.
   uint64_t Locate(session::StreamPosition* position) const;
+  // Returns the messages behind the puller, matching or not.
+  uint64_t LagOf(const Puller& puller) const;
 
   session::Session& session;
   std::optional<DeclaredStream> declared;  // empty: it is no longer declared
@@ -63,6 +66,7 @@ struct Stream {
   // open.
   std::deque<session::StreamMark> marks;
   uint64_t closed_bytes = 0;   // of the stretches between them
+  uint64_t erased = 0;         // messages of those stretches
   uint64_t counted_bytes = 0;  // its part of what Keeper has last reported to the node
   TimeMs opened_at = kNever;
   // After a load: the mark that begins this life. It waits until the open stretch has been read.
@@ -80,6 +84,9 @@ struct Stream {
   std::array<session::QueueCursor, 2> own_reads;
   bool may_read = false;  // something has changed for the pullers
   uint64_t readers_passed = 0;
+
+  // By filter: no message below this sequence matches any more. See Eraser::kResume.
+  std::map<std::string, uint64_t> erased_below;
 };
 
 using StreamsByName = std::map<std::string, Stream, std::less<>>;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/routing/topic.h"
+#include "broker/shard/streams/sources.h"
 
 namespace skein::shard::streams {
 
@@ -69,9 +70,7 @@ absl::Status Streams::SetReplay(const std::string& target, session::StreamReader
     const std::string_view taken =
         routing::ParseFilter(subscriptions_.text(each.first)).topic_filter;
     return (replay.filter.empty() || routing::FiltersOverlap(replay.filter, taken)) &&
-           std::ranges::any_of(stream->from, [taken](const std::string& from) {
-             return routing::FiltersOverlap(from, taken);
-           });
+           EverKeptSome(*stream, taken);
   };
   if (std::ranges::none_of(session->subscriptions, takes_some))
     return absl::FailedPreconditionError("the target's `from` matches none of these topics");
@@ -91,14 +90,12 @@ std::vector<Figures> Streams::figures() const {
     if (!stream.served()) continue;
     const DeclaredStream* const declared = FindStream(env_.options.streams, name);
     const session::StoredQueue& stored = stream.session.stored;
-    all.push_back({name, stored.messages, stored.bytes, declared ? declared->max_bytes : 0,
+    all.push_back({name, stored.messages - stream.erased, stored.bytes,
+                   declared ? declared->max_bytes : 0,
                    stream.marks.size() > 1 ? stream.marks[1].lowest : stream.session.notes().lowest,
                    stream.pullers.size(), 0, stream.readers_passed});
-    for (const auto& [key, puller] : stream.pullers) {
-      const uint64_t next =
-          puller.asks ? puller.at.next : std::max(puller.asked.next, stream.oldest());
-      all.back().lag = std::max(all.back().lag, stream.end - std::min(stream.end, next));
-    }
+    for (const auto& [key, puller] : stream.pullers)
+      all.back().lag = std::max(all.back().lag, stream.LagOf(puller));
   }
   return all;
 }
@@ -108,7 +105,8 @@ void Streams::CheckInvariants() const {
     const session::Session& session = stream.session;
     SKEIN_CHECK(stream.marks.front().sequence == stream.oldest() &&
                 stream.oldest() + session.stored.messages == session.last_sequence() + 1 &&
-                stream.closed_bytes <= session.stored.bytes)
+                stream.closed_bytes <= session.stored.bytes &&
+                stream.erased <= session.stored.messages)
         << "the marks of stream " << name << " contradict its queue";
   }
 }

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "broker/shard/kernel/services.h"
+#include "broker/shard/streams/eraser.h"
 #include "broker/shard/streams/feeder.h"
 #include "broker/shard/streams/keeper.h"
 #include "broker/shard/streams/readers.h"
@@ -42,12 +43,16 @@ class Streams final : public Module,
           groups::BacklogOwners* owners)
       : Uses(uses),
         keeper_(uses, &streams_, stored, fanout),
+        eraser_(uses, &streams_, &keeper_),
         server_(uses, &streams_),
         feeder_(uses, access, deliverer, owners),
         readers_(uses, &feeder_, tracker) {}
 
   Readers& readers() { return readers_; }
   Server& server() { return server_; }
+  Eraser& eraser() { return eraser_; }
+  // Those whose partition is here, also if they are no longer declared.
+  const StreamsByName& all() const { return streams_; }
   std::vector<Figures> figures() const;
 
   // For a session that is a stream, or has readers.
@@ -60,6 +65,7 @@ class Streams final : public Module,
 
   void TakePages() {
     keeper_.TakePages();
+    eraser_.TakePages();
     server_.TakePages();
     may_read_ = true;
   }
@@ -88,6 +94,7 @@ class Streams final : public Module,
 
   StreamsByName streams_;
   Keeper keeper_;
+  Eraser eraser_;
   Server server_;
   Feeder feeder_;
   Readers readers_;

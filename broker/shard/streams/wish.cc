@@ -26,10 +26,9 @@ bool IsMisspeltSince(std::string_view typed) {
   return (group.starts_with('$') && group != "$queue") || group.starts_with("since:");
 }
 
-std::string CheckSomeStreamKeeps(const Env& env, std::string_view filter) {
-  const bool kept = std::ranges::any_of(env.options.streams, [filter](const DeclaredStream& each) {
-    return KeepsSome(each, filter);
-  });
+std::string CheckSomeStream(const Env& env, std::string_view filter, decltype(KeepsSome) keeps) {
+  const bool kept = std::ranges::any_of(
+      env.options.streams, [&](const DeclaredStream& each) { return keeps(each, filter); });
   return kept ? "" : "no stream keeps topics of this filter";
 }
 
@@ -39,7 +38,7 @@ std::string NameStream(const Env& env, std::string_view name, std::string_view p
                        std::string_view filter, TimeMs since, session::StreamReader* reader) {
   const DeclaredStream* const stream = FindStream(env.options.streams, name);
   const bool everything = filter.empty() && prefix.empty();
-  if (stream == nullptr || (!everything && !KeepsSome(*stream, reader->filter)))
+  if (stream == nullptr || (!everything && !EverKeptSome(*stream, reader->filter)))
     return "no stream of this name keeps such topics";
   const bool own =
       filter.empty() && stream->from.size() == 1 && stream->from[0].starts_with(prefix);
@@ -52,7 +51,9 @@ std::string NameStream(const Env& env, std::string_view name, std::string_view p
 
 bool Wish::Plan(const Env& env) {
   if (!reader.sources.empty() || PlanSources(env, since, &reader)) return true;
-  flaw = "several streams keep parts of this filter; that needs cluster version 6";
+  flaw = CheckSomeStream(env, reader.filter, KeepsSome);
+  if (flaw.empty())
+    flaw = "several streams keep parts of this filter; that needs cluster version 6";
   return false;
 }
 
@@ -102,7 +103,7 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
   } else {
     wish.reader.filter = std::string(prefix).append(filter.empty() ? "#" : filter);
     wish.flaw = name ? NameStream(env, *name, prefix, filter, *since, &wish.reader)
-                     : CheckSomeStreamKeeps(env, wish.reader.filter);
+                     : CheckSomeStream(env, wish.reader.filter, EverKeptSome);
     wish.since = *since;
     wish.reader.offset = *offset;
   }

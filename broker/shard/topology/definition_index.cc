@@ -37,8 +37,14 @@ DefinitionIndex::~DefinitionIndex() = default;
 void DefinitionIndex::Reset(const Definitions& definitions) {
   using Kind = Entries::Kind;
   auto entries = std::make_unique<Entries>();
-  for (uint32_t i = 0; i < definitions.streams.size(); ++i)
-    entries->Add(definitions.streams[i].from, {Kind::kStream, i});
+  for (uint32_t i = 0; i < definitions.streams.size(); ++i) {
+    const DeclaredStream& stream = definitions.streams[i];
+    std::vector<std::string> filters = stream.from;
+    if (!stream.former.empty())  // see publish::StreamTakes()
+      filters.insert(filters.end(), stream.former.back().from.begin(),
+                     stream.former.back().from.end());
+    entries->Add(filters, {Kind::kStream, i});
+  }
   for (uint32_t i = 0; i < definitions.checks.size(); ++i)
     entries->Add(definitions.checks[i].topics, {Kind::kCheck, i});
   for (uint32_t i = 0; i < definitions.topic_limits.size(); ++i)

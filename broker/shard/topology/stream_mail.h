@@ -30,7 +30,8 @@ struct StreamRequest {
   std::string stream = {};
   std::string filter = {};  // empty: all messages
   session::StreamPosition from = {};
-  std::string holder = {};  // of the reader's session
+  std::string holder = {};     // of the reader's session
+  std::string client_id = {};  // likewise
 };
 
 struct StreamPage {

@@ -268,6 +268,10 @@ def plot_a_stream(ask):
     ask("GET streams/past/series")
 
 
+def erase_from_a_stream(ask):
+    ask.each("GET streams/past/readers", "DELETE streams/past/messages?filter=past/2", "POST scrub")
+
+
 def withdraw_from_a_paused_rule(ask):
     ask.scene.change("POST", "connectors/rule/pause")
     ask.scene.until("connectors/rule", state="paused")
@@ -401,7 +405,7 @@ def of_one_node(ask):
     vary_readings(ask)
     change(ask)
     for part in (withdraw_from_a_connector, follow_a_publish, vary_changes_of_messages, vary_changes_of_users, vary_changes_of_the_node,
-                 look_for_a_stream, replay_a_stream, plot_a_stream, withdraw_from_a_paused_rule):
+                 look_for_a_stream, replay_a_stream, plot_a_stream, withdraw_from_a_paused_rule, erase_from_a_stream):
         part(ask)
 
 

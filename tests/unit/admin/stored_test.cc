@@ -63,6 +63,13 @@ class FakeStoredQueues final : public StoredMessages, public WorkQueues {
       const std::string&, const shard::streams::LookQuery&) override {
     return absl::NotFoundError("there is none");
   }
+  absl::StatusOr<std::vector<ReaderLag>> ListReaders(const std::string&) override {
+    return absl::NotFoundError("there is none");
+  }
+  absl::StatusOr<std::shared_ptr<const shard::streams::Erasure>> EraseFromStream(
+      const shard::streams::ErasureOrder&) override {
+    return absl::NotFoundError("there is none");
+  }
   absl::Status SetReplay(const std::string&, const session::StreamReader&) override {
     return absl::NotFoundError("there is none");
   }

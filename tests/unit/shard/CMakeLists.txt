@@ -35,7 +35,7 @@ skein_test(shard_test
     jobs/job_failures_test.cc jobs/job_puller_test.cc jobs/lanes_test.cc jobs/ordered_queue_test.cc jobs/queue_order_test.cc
     jobs/shared_backlog_test.cc
     jobs/job_isolation_test.cc jobs/ordered_arrival_test.cc jobs/queue_walker_test.cc jobs/work_queue_test.cc
-    streams/readers_test.cc streams/replays_test.cc streams/retention_test.cc streams/sources_test.cc
+    streams/eraser_test.cc streams/readers_test.cc streams/replays_test.cc streams/retention_test.cc streams/sources_test.cc
     clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/crossing_test.cc
     clients/declared_queues_test.cc clients/edge_permits_test.cc clients/edge_qos0_test.cc clients/edge_router_test.cc clients/edge_test.cc
     clients/last_input_test.cc clients/listeners_test.cc clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc

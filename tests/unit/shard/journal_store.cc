@@ -69,6 +69,7 @@ Lsn JournalStore::Append(const session::SessionKey& key, const session::RecordBo
   }
   if (auto* subscribed = std::get_if<session::Subscribed>(&record->body)) keep(&subscribed->filter);
   if (auto* gone = std::get_if<session::Unsubscribed>(&record->body)) keep(&gone->filter);
+  if (auto* erased = std::get_if<session::Erased>(&record->body)) keep(&erased->topic);
   if (auto* erase = std::get_if<session::EraseEntry>(&record->body)) keep(&erase->key);
   if (auto* put = std::get_if<session::PutEntry>(&record->body)) {
     keep(&put->key);

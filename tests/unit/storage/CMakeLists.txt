@@ -9,7 +9,7 @@ skein_test(storage_test
     rocksdb/backup_test.cc rocksdb/insert_hints_test.cc rocksdb/last_key_test.cc rocksdb/retained_node.cc
     rocksdb/retained_store_test.cc rocksdb/session_row_test.cc rocksdb/sorted_batch_test.cc rocksdb/staging_test.cc
     rocksdb/state_crash_test.cc rocksdb/state_node.cc rocksdb/store_node.cc rocksdb/store_test.cc rocksdb/wal_check_test.cc
-    rocksdb/packed_keys_test.cc rocksdb/topic_index_test.cc
+    rocksdb/packed_keys_test.cc rocksdb/scrub_schedule_test.cc rocksdb/topic_index_test.cc
   DEPS skein::routing skein::storage_log skein::storage_memory skein::storage_tools absl::time)
 set_tests_properties(storage_test PROPERTIES COST 100) # ctest begins with those that take longest
 

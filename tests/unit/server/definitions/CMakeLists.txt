@@ -1,1 +1,1 @@
-skein_test(definitions_test SOURCES changes_test.cc DEPS skein::definitions)
+skein_test(definitions_test SOURCES changes_test.cc filter_history_test.cc DEPS skein::definitions)

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "broker/routing/topic.h"
+#include "broker/shard/publish/moving_topics.h"
 #include "broker/shard/streams/sources.h"
 #include "tests/unit/shard/streams/stream_scene.h"
 
@@ -29,9 +30,13 @@ class StreamSourcesTest : public testing::Test {
                uint32_t max_age_seconds = 0) {
     scene_.node().Advance(1'000);
     scene_.node().Redefine([&](Definitions* all) {
+      DeclaredStream stream{name, from, max_age_seconds, 200'000'000};
+      if (const DeclaredStream* const old = FindStream(all->streams, name); old && remembers_) {
+        stream.former = old->former;
+        stream.former.push_back({old->from, scene_.node().core().state().env.now - early_ms_});
+      }
       std::erase_if(all->streams, [&](const DeclaredStream& each) { return each.name == name; });
-      if (!from.empty())
-        all->streams.insert(all->streams.begin(), {name, from, max_age_seconds, 200'000'000});
+      if (!from.empty()) all->streams.insert(all->streams.begin(), stream);
     });
     scene_.Pass(1'000);
   }
@@ -56,6 +61,8 @@ class StreamSourcesTest : public testing::Test {
   }
 
   StreamScene scene_;
+  bool remembers_ = true;  // the catalog has the former filters
+  TimeMs early_ms_ = 0;    // from an edit's time until the node has it
 };
 
 TEST_F(StreamSourcesTest, AShorterStreamHidesNoPast) {
@@ -215,6 +222,7 @@ TEST_F(StreamSourcesTest, AWiderStreamGivesWhatARemovedOneHadNotGivenYet) {
 }
 
 TEST_F(StreamSourcesTest, AReaderIsToldOnceThatItsStreamHasGivenUpATopic) {
+  remembers_ = false;
   Publish("t/a", 1);
   Declare("wider", {"+/+"});
   StreamClient reader(&scene_.node(), {.id = "r"});
@@ -227,6 +235,97 @@ TEST_F(StreamSourcesTest, AReaderIsToldOnceThatItsStreamHasGivenUpATopic) {
     ASSERT_EQ(got.size(), 1U);
     EXPECT_EQ(got[0].missed, missed);
   }
+}
+
+TEST_F(StreamSourcesTest, ReplacingAFilterByAWiderOneHidesNoPast) {
+  Publish("t/a", 1);
+  Declare("wider", {"+/+"});
+  Publish("u/a", 100);
+  Declare("past", {"+/+"});
+  Publish("u/a", 1);
+  EXPECT_EQ(scene_.Past("+/a"), Numbers(1, 102));
+}
+
+TEST_F(StreamSourcesTest, TopicsThatHaveMovedKeepTheirPast) {
+  Publish("t/a", 2);
+  Declare("next", {"t/a"});
+  Publish("t/a", 2);
+  Declare("past", {"t/b"});
+  Publish("t/a", 2);
+  EXPECT_EQ(scene_.Past("t/a"), Numbers(1, 6));
+  EXPECT_EQ(scene_.Past("#"), Numbers(1, 6));
+  Declare("next", {"u/a"});
+  EXPECT_EQ(scene_.Past("t/a"), Numbers(1, 6));
+  EXPECT_EQ(scene_.Past("#", "latest"), std::vector<int>());
+}
+
+TEST_F(StreamSourcesTest, AStreamTakesATopicForAMomentAfterItHasMovedButNotAfterItIsDropped) {
+  Declare("next", {"t/a"});
+  Declare("past", {"u/+"});
+  Publish("t/a", 1);
+  Publish("t/b", 1);
+  scene_.Pass(publish::kTopicMoveMs);
+  Publish("t/a", 1);
+  EXPECT_EQ(scene_.Past("$stream/past/t/+"), Numbers(1, 1));
+  EXPECT_THAT(scene_.Past("t/+"), ElementsAre(1, 3));
+}
+
+TEST_F(StreamSourcesTest, ASecondSuccessorRepeatsNothingOfTheFirst) {
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "t/+");
+  Declare("past", {"u/+"});
+  Declare("next", {"t/a"});
+  Publish("t/a", 2);
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 2));
+  reader.Drop();
+  Declare("next", {"t/+"});
+  Publish("t/b", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(3, 3));
+}
+
+TEST_F(StreamSourcesTest, AnotherStreamFillsTheGapOfOneThatWasNarrowedForAWhile) {
+  Publish("t/a", 1);
+  Declare("other", {"t/+"});
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "t/+");
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 1));
+  reader.Drop();
+  Declare("past", {"t/b"});
+  Publish("t/a", 100);
+  Declare("past", {"t/+"});
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(2, 102));
+  EXPECT_EQ(scene_.Past("t/+"), Numbers(1, 102));
+}
+
+TEST_F(StreamSourcesTest, ANodeThatLearnsOfEditsLateCausesNoGapAndNoRepeat) {
+  early_ms_ = 1'005;  // the last message before each edit is younger than the edit
+  Publish("t/a", 1);
+  Declare("other", {"t/+"});
+  for (const char* const from : {"u/+", "t/+", "u/+"}) {
+    Publish("t/a", 2);
+    Publish("t/a", 2);
+    Declare("past", {from});
+  }
+  EXPECT_EQ(scene_.Past("t/+"), Numbers(1, 13));
+}
+
+TEST_F(StreamSourcesTest, AfterAMoveNeitherANewStreamNorTheOldOnesRemovalRepeatsAnything) {
+  Publish("t/a", 1);
+  Declare("next", {"t/+", "v/+"});
+  Declare("past", {"u/+"});
+  Publish("t/a", 2);
+  StreamClient reader(&scene_.node(), {.id = "r", .durable = true});
+  Begin(&reader, "t/+");
+  EXPECT_EQ(ReadOn(&reader), Numbers(1, 3));
+  reader.Drop();
+  Declare("device", {"t/a"});
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(4, 4));
+  reader.Drop();
+  Declare("past", {});
+  Publish("t/a", 1);
+  EXPECT_EQ(ReadOn(&reader), Numbers(5, 5));
 }
 
 TEST_F(StreamSourcesTest, AReaderThatNamedItsStreamFollowsNoUnrelatedOne) {
@@ -251,7 +350,7 @@ TEST_F(StreamSourcesTest, ASlowReaderOfSeveralStreamsKeepsTheOrder) {
   EXPECT_EQ(ReadOn(&reader), Numbers(1, 60));
 }
 
-// Streams are declared and gain filters, while a durable reader comes and goes.
+// Streams are declared, and gain and lose filters, while a durable reader comes and goes.
 class AnyStreamsTest : public StreamSourcesTest, public testing::WithParamInterface<unsigned> {};
 
 TEST_P(AnyStreamsTest, AReaderGetsEachKeptMessageOnceAndInOrder) {
@@ -266,8 +365,9 @@ TEST_P(AnyStreamsTest, AReaderGetsEachKeptMessageOnceAndInOrder) {
   std::vector<int> expected;
   std::vector<int> got;
   for (int number = 1; number <= 40; ++number) {
-    if (random() % 6 == 0) {
+    if (random() % 4 == 0) {
       const std::string name = any(std::vector<std::string>{"past", "b", "c", "d"});
+      if (random() % 2 == 0) streams[name].clear();
       streams[name].push_back(any(filters));
       Declare(name, streams[name]);
     }
@@ -287,7 +387,7 @@ TEST_P(AnyStreamsTest, AReaderGetsEachKeptMessageOnceAndInOrder) {
   EXPECT_EQ(scene_.Past(filter), expected);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, AnyStreamsTest, testing::Range(1U, 21U));
+INSTANTIATE_TEST_SUITE_P(Seeds, AnyStreamsTest, testing::Range(1U, 41U));
 
 class StreamSourcesBeforeFinalizeTest : public StreamSourcesTest {
  protected:

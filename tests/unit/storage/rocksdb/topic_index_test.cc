@@ -94,6 +94,23 @@ TEST_F(TopicIndexTest, FollowsFromTheLogAfterACrashAlsoForASharedBody) {
   EXPECT_EQ(Read("rare", false).size(), 30U);
 }
 
+TEST_F(TopicIndexTest, AnErasedMessageLeavesTheIndexAndItsBodyAlsoIfTheLogIsReplayed) {
+  const uint64_t body = node_.AddBody("shared");
+  node_.Enqueue(1, kEnd)->set_body(body);
+  node_.Commit();
+  EXPECT_EQ(IndexKeys(), 3'001U);
+  v1::Erased* const erased = node_.Add(1)->mutable_erased();
+  erased->set_sequence(kEnd);
+  erased->set_topic("t");
+  erased->set_body(node_.Read(1, kEnd).entries.at(0).body);
+  node_.Commit();
+  node_.Flush();  // the entry is ahead of the row
+  node_.Crash();
+  EXPECT_THAT(Read("#", false, kEnd - 1, kEnd + 1), ::testing::ElementsAre(kEnd - 1));
+  EXPECT_EQ(IndexKeys(), 3'000U);
+  EXPECT_THAT(node_.Family(Family::kBodies), ::testing::IsEmpty());
+}
+
 TEST_F(TopicIndexTest, RetentionDeletesWholeSegmentsAndTheEndAllOthers) {
   DropBelow(kFirst + 1'000, 1'000);
   EXPECT_EQ(IndexKeys(), 3'000U);

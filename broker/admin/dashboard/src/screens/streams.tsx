@@ -1,4 +1,4 @@
-// Streams: their size, their readers, their messages, and replays.
+// Streams: their size, their readers, their messages, replays and erasure.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Stream } from "../lib/api_types";
@@ -12,7 +12,9 @@ import { Below, NameLink, Table, type Column } from "../ui/table";
 import { DeleteDefinition } from "./definition_dialog";
 import { StreamForm } from "./definition_forms";
 import { useStored } from "./definitions";
+import { EraseButton } from "./stream_erasure";
 import { StreamPast } from "./stream_past";
+import { Readers } from "./stream_readers";
 import { ReplayButton, Replays } from "./stream_replays";
 
 const useStreams = () => usePoll("streams", (signal) => ask("GET streams", { signal }), 2_000);
@@ -54,7 +56,7 @@ export function StreamsScreen() {
   );
 }
 
-function Actions({ stream, changed }: { stream: Stream; changed: () => void }) {
+function Actions({ stream, changed, erased }: { stream: Stream; changed: () => void; erased: () => void }) {
   const { stored, refresh } = useStored("streams", stream.name);
   const leftover = { kind: "streams", name: stream.name, owner: null, revision: null } as const;
   const deletable = isDeclared(stream) ? stored : leftover;
@@ -63,6 +65,7 @@ function Actions({ stream, changed }: { stream: Stream; changed: () => void }) {
     <div class="row">
       {isDeclared(stream) && !!stream.messages && <ReplayButton stream={stream} done={changed} />}
       {stored && <FormButton needs={PUT_DEFINITION} label="Edit" form={form} />}
+      {!!stream.messages && <EraseButton stream={stream} done={erased} />}
       {deletable && <DeleteDefinition stored={deletable} done={() => location.assign(hashOf("streams"))} />}
     </div>
   );
@@ -107,10 +110,15 @@ function Messages({ stream }: { stream: Stream }) {
 export function StreamScreen({ name }: { name: string }) {
   const { data, error, refresh } = useStreams();
   const stream = data?.streams.find((each) => each.name === name);
+  const [erasures, setErasures] = useState(0); // each makes the list of messages begin anew
+  const erased = () => {
+    setErasures(erasures + 1);
+    refresh();
+  };
   return (
     <>
       <a class="back" href={hashOf("streams")}>All streams</a>
-      <Title aside={stream && <Actions stream={stream} changed={refresh} />}><span class="mono break">{name}</span></Title>
+      <Title aside={stream && <Actions stream={stream} changed={refresh} erased={erased} />}><span class="mono break">{name}</span></Title>
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
@@ -121,8 +129,9 @@ export function StreamScreen({ name }: { name: string }) {
             <p class="notice notice-warn">This stream takes no new messages. It keeps the others until it is declared again or deleted.</p>
           )}
           <Figures stream={stream} />
+          {!!stream.readers && <Readers name={name} />}
           <Replays stream={stream} changed={refresh} />
-          {stream.owner && <Messages stream={stream} />}
+          {stream.owner && <Messages key={erasures} stream={stream} />}
         </>
       )}
     </>
