@@ -24,10 +24,12 @@ inline constexpr uint32_t kQueuePoliciesVersion = 6;
 inline constexpr uint32_t kIdentitiesVersion = 6;
 // A built-in user may be tied to a certificate.
 inline constexpr uint32_t kCertificateTiesVersion = 6;
-// A stream's reader is stored with a list of sources.
-inline constexpr uint32_t kStreamSourcesVersion = 6;
 // Messages may have a due time.
 inline constexpr uint32_t kScheduleVersion = 6;
+// A stream's reader is stored with a list of sources, and the catalog has the former filters.
+inline constexpr uint32_t kStreamSourcesVersion = 6;
+// The record Erased, and the catalog's entry kErasure.
+inline constexpr uint32_t kErasureVersion = 6;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -42,6 +44,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kCertificateTiesVersion, "users that are tied to a certificate"},
     VersionedFeature{kStreamSourcesVersion, "readers that several streams serve"},
     VersionedFeature{kScheduleVersion, "scheduled messages"},
+    VersionedFeature{kErasureVersion, "erasure from streams and disks"},
 };
 
 // What a node tells its peers.
