@@ -229,7 +229,8 @@ int DecommissionDevice(AskedNode& node, const EraseLine& line) {
     return node.Fail("the erasure is not complete; repeat the command",
                      static_cast<ExitCode>(node.code));
   node.Print(EscapeControlsInJson(ops::Encode(*erased)), device.Describe(*erased) + "\nerased");
-  if (erased->pending.waiting == 0 && !erased->pending.delayed) return kExitOk;
+  if (erased->pending.waiting == 0 && !erased->pending.delayed && !erased->pending.scheduled)
+    return kExitOk;
   return node.Fail("some messages were already on their way (" + DescribePending(erased->pending) +
                    "); repeat the command when they have arrived");
 }

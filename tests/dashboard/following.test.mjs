@@ -32,6 +32,23 @@ test("Send leads from a connected device's page to the outcome, and an id that i
   await visit.close();
 });
 
+test("a scheduled command shows its due time, is moved by its id, and is followed to its outcome", async () => {
+  await device("charger", "cmd/charger");
+  const visit = await open("#/clients/charger");
+  await send(visit, "tariff", { Due: "2d" });
+  await visit.page.getByRole("table", { name: "Scheduled" }).getByRole("row", { name: /cmd\/charger/ }).waitFor();
+  await looksRight(visit, "command-scheduled");
+  await send(visit, "tariff", { Topic: "cmd/charger", Due: "1s" });
+  await shows(visit, "1 acknowledged");
+  await visit.text("No such message waits");
+  const tomorrow = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+  await send(visit, "night", { Topic: "cmd/charger", Due: `${tomorrow} 23:00` });
+  await visit.text(/Scheduled\s*1 message/);
+  await visit.submit("Withdraw from all");
+  await visit.text("Withdrew 1 message.");
+  await visit.close();
+});
+
 test("a sleeping device's command has one id in its queue, under Pending and among its recent commands", async () => {
   await sleeper("valve", "cmd/valve");
   const visit = await open("#/clients/valve");

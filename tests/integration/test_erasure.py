@@ -63,6 +63,7 @@ def test_a_device_leaves_all_nodes_also_one_that_was_down(tmp_path: pathlib.Path
         write(writer, range(3))
         publish_secrets(writer, topic_of(7))
         writer.publish("fleet/7/settings", SECRET, 1, retain=True)
+        writer.publish("$delayed/1h/fleet/7/settings", SECRET, 1)
         down = served(site.node()).owner
         site.stop(down)  # its data is in tables then
         assert ENCODED in export(tmp_path / down)
@@ -70,7 +71,7 @@ def test_a_device_leaves_all_nodes_also_one_that_was_down(tmp_path: pathlib.Path
         wait_until(lambda: served(node).owner != down != served(node, "all").owner, DEADLINE, "other nodes serve the streams")
         wait_until(lambda: not api(node, "/api/v1/clients")["silent_nodes"], 4 * DEADLINE, "the failover is complete")
         erased = json.loads(ctl(node, "decommission", "--client", "meter", "--filter", "fleet/7/#", "--yes", "--json").stdout)
-        assert (erased["sessions"], erased["pending"]["withdrawn"], erased["retained"]) == ({"meter": 4}, 4, 1)
+        assert (erased["sessions"], erased["pending"]["withdrawn"], erased["retained"]) == ({"meter": 4}, 5, 1)
         assert erased["history"] == {"readings": 3, "all": 5}  # with the removal of the retained message
         site.start(down).wait_whole()
         for name, each in site.nodes.items():

@@ -58,6 +58,7 @@ def give_a_life(tenant, name, value):
     device.take(topic="down/1")
     device.disconnect()
     api(tenant.node, "/api/v1/publish", "POST", {**command, "topic": tenant.prefix + "down/2"})
+    api(tenant.node, "/api/v1/publish", "POST", {**command, "topic": tenant.prefix + "later", "due": "1d"})
     assert answer_to(tenant.address, f"{tenant.name}:dev", "wrong", f"{name}-2") == 0x86
 
 
@@ -138,6 +139,7 @@ def test_a_token_reads_its_own_devices(site):
     assert "wrong password" in problems["login_refused"] and "'checked'" in problems["publish_denied"]
     pending = site.read("pending", id="order")
     assert (pending["waiting"], sum(pending["delayed"].values()), pending["clients"][0]["topic"]) == (1, 2, "tenants/acme/down/2")
+    assert [row["topic"] for row in pending["scheduled_messages"]] == ["tenants/acme/later"]
     assert site.read("outcomes", id="order")["counts"] == {"acknowledged": 1}
     assert api(site.second, "/api/v1/outcomes", id="order")["counts"] == {"acknowledged": 2}
     streams = {row["name"]: (row["from"], row["messages"]) for row in site.read("streams")["streams"]}

@@ -102,8 +102,7 @@ std::vector<TenantRoute> TenantRoutesOfMessages() {
        "id filter limit count_messages",
        {{"prefix", kIdPrefix}, {"cursor", kCursor}},
        "waiting offline delayed unread queued_messages next clients client_id connected sent "
-       "message_id "
-       "topic received_at",
+       "message_id topic received_at scheduled scheduled_messages id due_at",
        "there is no such message"},
       {"ListRetained",
        "limit cursor whole",

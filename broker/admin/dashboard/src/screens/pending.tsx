@@ -1,8 +1,8 @@
-// Follows a publish: the clients and the delaying rules whose queues hold it, its withdrawal from all, and its outcomes.
+// Follows a publish: its due time, the clients and the delaying rules whose queues hold it, its withdrawal from all, and its outcomes.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import type { PendingClient } from "../lib/api_types";
-import { count, moment, plural } from "../lib/format";
+import type { PendingClient, ScheduledMessage } from "../lib/api_types";
+import { compareTimes, count, moment, plural } from "../lib/format";
 import { countMessages, readTotals, withdrawFromAll, type Query } from "../lib/pending";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
@@ -25,26 +25,37 @@ const COLUMNS: Column<PendingClient>[] = [
   { title: "Published", wide: true, class: "nowrap", cell: (row) => moment(row.received_at) },
 ];
 
+const SCHEDULED_COLUMNS: Column<ScheduledMessage>[] = [
+  { title: "Topic", head: true, cell: (row) => <span class="mono break"><OwnTopic name={row.topic} /></span> },
+  { title: "Due", class: "nowrap", cell: (row) => moment(row.due_at) },
+  { title: "Id", cell: (row) => <span class="mono break">{row.id}</span> },
+  { title: "Scheduled", wide: true, class: "nowrap", cell: (row) => moment(row.received_at) },
+];
+
 // A page may be empty although more follow.
-async function readClients(query: Query, cursor: string, signal: AbortSignal) {
+async function readRows(query: Query, cursor: string, signal: AbortSignal) {
   let page = await ask("GET pending", { parameters: { ...query, cursor, limit: PAGE }, signal });
-  while (page.clients.length === 0 && page.next) {
+  while (page.clients.length === 0 && !page.scheduled_messages && page.next) {
     page = await ask("GET pending", { parameters: { ...query, cursor: page.next, limit: PAGE }, signal });
   }
   page.clients.sort((a, b) => a.client_id.localeCompare(b.client_id, "en", { numeric: true }));
+  page.scheduled_messages?.sort((a, b) => compareTimes({ time: a.due_at }, { time: b.due_at }));
   return page;
 }
 
-function Clients({ query }: { query: Query }) {
+function Rows({ query }: { query: Query }) {
   const [cursors, setCursors] = useCursors("");
   const cursor = cursors.at(-1) ?? "";
-  const { data, error } = usePoll(`pending clients ${cursor}`, (signal) => readClients(query, cursor, signal), EVERY_MS);
+  const { data, error } = usePoll(`pending clients ${cursor}`, (signal) => readRows(query, cursor, signal), EVERY_MS);
   if (!data) return error ? <Problem error={error} /> : <Loading />;
+  const scheduled = data.scheduled_messages;
   return (
     <>
-      {data.clients.length === 0
-        ? <Empty>There are no more clients.</Empty>
-        : <Table cards label="Clients" columns={COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />}
+      {scheduled && (
+        <Table cards label="Scheduled" columns={SCHEDULED_COLUMNS} rows={scheduled} keyOf={(row) => String(scheduled.indexOf(row))} />
+      )}
+      {!scheduled && data.clients.length === 0 && <Empty>Nothing more waits.</Empty>}
+      {data.clients.length > 0 && <Table cards label="Clients" columns={COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />}
       {data.clients.length > 0 && <p class="quiet">A row shows one message of its client. More may match.</p>}
       <Pages cursors={cursors} next={data.next} turn={setCursors} />
     </>
@@ -54,7 +65,9 @@ function Clients({ query }: { query: Query }) {
 function WithdrawForm({ query, close, done }: { query: Query; close: () => void; done: () => void }) {
   const { data, error } = usePoll("count", (signal) => countMessages(query, signal), 0);
   const [force, setForce] = useState(false);
-  const holders = [data?.waiting && plural(data.waiting, "client"), data?.delayed && "the rules that delay them"].filter(Boolean);
+  const holders = [
+    data?.scheduled && "the schedule", data?.waiting && plural(data.waiting, "client"), data?.delayed && "the rules that delay them",
+  ].filter(Boolean);
   const title = data?.messages
     ? `Withdraw ${data.exact ? "" : "at least "}${plural(data.messages, "message")} from ${holders.join(" and ")}?`
     : "Withdraw from all?";
@@ -82,7 +95,8 @@ function Progress({ query }: { query: Query }) {
     ["Waits for", plural(data.waiting, "client")], ["Offline", count(data.offline)], ["Connected", count(data.waiting - data.offline)],
   ];
   if (data.delayed > 0) facts.push(["Delayed in rules", plural(data.delayed, "message")]);
-  const held = data.waiting + data.delayed > 0;
+  if (data.scheduled > 0) facts.unshift(["Scheduled", plural(data.scheduled, "message")]);
+  const held = data.waiting + data.delayed + data.scheduled > 0;
   return (
     <>
       <Problem error={error} />
@@ -96,8 +110,8 @@ function Progress({ query }: { query: Query }) {
       )}
       {!held && (
         <Empty>
-          No such message waits for a client with a durable session, or in a rule with a delay. It was acknowledged, has expired,
-          was dropped or withdrawn, or was never queued.
+          No such message waits for its due time, for a client with a durable session, or in a rule with a delay. It was acknowledged,
+          has expired, was dropped or withdrawn, or was never queued.
         </Empty>
       )}
       {held && (
@@ -107,7 +121,7 @@ function Progress({ query }: { query: Query }) {
             needs="DELETE pending" label="Withdraw from all" danger
             form={(close) => <WithdrawForm query={query} close={close} done={refresh} />}
           />
-          {data.waiting > 0 && <Clients query={query} />}
+          {data.waiting + data.scheduled > 0 && <Rows query={query} />}
         </>
       )}
     </>

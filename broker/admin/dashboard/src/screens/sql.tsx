@@ -4,7 +4,7 @@ import { ask } from "../lib/api";
 import type { SqlRow, SqlTrial, SqlTrialRequest } from "../lib/api_types";
 import { listOf, PUT_DEFINITION, type Revised } from "../lib/definitions";
 import { forAllDevices } from "../lib/device_topics";
-import { compareTimes } from "../lib/format";
+import { compareTimes, moment } from "../lib/format";
 import { asText, decodeBase64, preview } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
@@ -42,6 +42,7 @@ const COLUMNS: Column<SqlRow>[] = [
   { title: "Retain", cell: (row) => (row.retain ? "yes" : "no") },
   { title: "Payload", class: "words", cell: (row) => <span class="mono">{row.payload ?? preview(decodeBase64(row.payload_base64))}</span> },
 ];
+const DUE_COLUMN: Column<SqlRow> = { title: "Due", class: "nowrap", cell: (row) => moment(row.due_at ?? null) };
 
 export function SqlResult({ trial }: { trial: SqlTrial }) {
   const { warnings = [], missing_fields: missing = [] } = trial;
@@ -58,7 +59,8 @@ function SqlOutcome({ trial: { result, error, rows } }: { trial: SqlTrial }) {
   if (error) return <div class="notice notice-bad" role="alert">{FAILURES[result]}: {error}</div>;
   if (result === "passed") return <div class="notice notice-good" role="status">It passes the check.</div>;
   if (rows.length === 0) return <Empty>No rows: the rule would skip this message.</Empty>;
-  return <Table cards label="Rows" columns={COLUMNS} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
+  const columns = rows.some((row) => row.due_at) ? [...COLUMNS, DUE_COLUMN] : COLUMNS;
+  return <Table cards label="Rows" columns={columns} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
 }
 
 async function newestMessage(filter: string, signal: AbortSignal) {
