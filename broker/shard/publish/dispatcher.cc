@@ -26,6 +26,15 @@ retained::Retained::Publish ToRetain(const mqtt::MessagePtr& message, Gate* gate
 
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
                                         const Options& options) {
+  if (message->topic().starts_with('$') || message->retain() || !env_.options.streams.empty() ||
+      receipts_.on() || tracing_.on())
+    return PublishWithChecks(message, gate, options);
+  return Route(message, gate, options);
+}
+
+[[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishWithChecks(const mqtt::MessagePtr& message,
+                                                                    Gate* gate,
+                                                                    const Options& options) {
   if (message->topic().starts_with('$')) [[unlikely]] {
     if (IsForgedOutOfLine(env_, *message)) return {};
     if (schedule::IsEnvelope(*message)) return PublishEnvelope(message, gate, options);
@@ -34,8 +43,7 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* g
     return PublishWithIdentity(*message, gate, options);
   if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
     return Refuse(*message, DropReason::kDiskFull, gate);
-  const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
-                                                : PublishHere(message, gate, options);
+  const Outcome outcome = Route(message, gate, options);
   if (outcome.refused) return outcome;
   if (!outcome.matched && tracing_.on()) [[unlikely]]
     tracing_.NoteStep(trace::Step::kNoRoute, *message,

@@ -130,6 +130,12 @@ class Dispatcher
   // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
   routing::Fullness FullnessFor(std::string_view topic, uint64_t cost, const session::Session* own);
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
+  // Publish() for a message that one of its checks could concern. Most need only Route().
+  Outcome PublishWithChecks(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  Outcome Route(const mqtt::MessagePtr& message, Gate* gate, const Options& options) {
+    return cluster_.has_others() ? PublishEverywhere(message, gate, options)
+                                 : PublishHere(message, gate, options);
+  }
   Outcome PublishWithIdentity(const mqtt::Message& message, Gate* gate, const Options& options);
   // Takes it to the partition in which it waits.
   Outcome PublishEnvelope(const mqtt::MessagePtr& envelope, Gate* gate, const Options& options);
