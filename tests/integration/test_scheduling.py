@@ -102,7 +102,7 @@ def test_a_tenant_pays_for_its_room_and_its_messages_go_with_it(site):
     assert "0 messages withdrawn" in ctl(site, "pending", "withdraw", "theirs", code=1).stdout
     assert [each["topic"] for each in json.loads(
         ctl(site, "--json", "--tenant", "other", "pending", "list", "--filter", "#").stdout)["scheduled_messages"]] == ["tenants/other/t"]
-    ctl(site, "tenants", "delete", "greedy", "--yes")
+    ctl(site, "tenants", "delete", "greedy")
     wait_until(lambda: len(scheduled(site, "tenants/#")) == 1, DEADLINE, "only the other tenant's message is left")
 
 
