@@ -22,7 +22,7 @@ from targets import WebServer
 pytestmark = pytest.mark.asan
 
 ALARMS = example("rules.md")
-RECIPES = [block for page in ("rules.md", "payload-formats.md")
+RECIPES = [block for page in ("rules.md", "payload-formats.md", "migration.md")
            for block in blocks_of(page, "yaml") if "\n# in: " in block]
 SPLIT = "SELECT 'out/' || key AS topic, value AS payload FROM messages, json_each(payload)"
 

@@ -26,8 +26,8 @@ class Choice {
   size_t source() const { return candidates_[asked_].source; }
   const std::string& stream() const { return candidates_[asked_].stream; }
   const session::StreamPosition& position() const { return candidates_[asked_].position; }
-  // Takes the answer. Returns false if
-  // the stream has to be asked again.
+  // Takes the page with which the candidate's stream has answered. Returns false if the stream has
+  // to be asked again.
   bool Judge(const Env& env, const StreamPage& page, const session::StreamReader& reader);
   // Turns to the next candidate. Returns false after the last.
   bool Advance() { return ++asked_ < candidates_.size(); }
