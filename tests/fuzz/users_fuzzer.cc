@@ -53,7 +53,8 @@ void FuzzImport(uint8_t reader, const std::string& bytes) {
 }
 
 void FuzzBatch(const ops::UserChanges& body) {
-  const auto batch = admin::UserBatch::Read(body, [](const User&) { return std::string(); });
+  const auto batch =
+      admin::UserBatch::Read(body, /*tenant=*/"", [](const User&) { return std::string(); });
   admin::UserWriter::Plan plan;
   ops::UserChangesDone answer;
   if (!batch.ok() || !batch->Plan({}, &plan, &answer).ok()) return;
