@@ -148,7 +148,9 @@ TEST_F(ScheduleTest, BeforeItsClusterVersionThePrefixIsAnOrdinaryLevel) {
 }
 
 TEST_F(ScheduleTest, AFullQueueHoldsBackItsTopicInOrderAndNoOther) {
-  Begin({.partitions = 1, .queue_rules = {{.client_id = "f", .max_queued_messages = 1}}});
+  Begin({.partitions = 1,
+         .queue_rules = {
+             {.client_id = "f", .max_queued_messages = 1, .when_full = WhenFull::kRefuse}}});
   Play(R"(
     f> connect keep expiry=100000
     f< connack
@@ -169,8 +171,11 @@ TEST_F(ScheduleTest, AFullQueueHoldsBackItsTopicInOrderAndNoOther) {
     f> connect keep expiry=100000
     f< connack present
     f< publish full 0 q1 #1
+    f> puback 1
     wait 1100
     f< publish full 1 q1 #2
+    f> puback 2
+    wait 1100
     f< publish full 2 q1 #3
   )");
   EXPECT_EQ(Waiting(), 0);
@@ -193,11 +198,11 @@ TEST_F(ScheduleTest, ARefusedQos2MessageThatComesAgainNeedsRoomLikeAnyOther) {
   Play(R"(
     o> connect v311 keep
     o< connack
-    o> publish 1 $delayed/5/u bytes:30000 q2
+    o> publish 1 $delayed/5/u bytes:60000 q2
     o< closed
     o> connect v311 keep
     o< connack present
-    o> publish 1 $delayed/5/u bytes:30000 q2 dup
+    o> publish 1 $delayed/5/u bytes:60000 q2 dup
     o< closed
   )");
   EXPECT_EQ(Waiting(), 0);
