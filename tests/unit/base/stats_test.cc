@@ -17,7 +17,7 @@ void ExpectNames(const std::array<std::string_view, N>& names, Enum last) {
 }
 
 TEST(StatsTest, EveryLabelHasItsName) {
-  ExpectNames(kDropReasonNames, DropReason::kQos0Job);
+  ExpectNames(kDropReasonNames, DropReason::kScheduleFull);
   ExpectNames(kEndReasonNames, EndReason::kOther);
   ExpectNames(kShedReasonNames, ShedReason::kClientMemory);
   ExpectNames(kAuthResultNames, AuthResult::kError);
