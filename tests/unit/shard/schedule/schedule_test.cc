@@ -171,11 +171,8 @@ TEST_F(ScheduleTest, AFullQueueHoldsBackItsTopicInOrderAndNoOther) {
     f> connect keep expiry=100000
     f< connack present
     f< publish full 0 q1 #1
-    f> puback 1
     wait 1100
     f< publish full 1 q1 #2
-    f> puback 2
-    wait 1100
     f< publish full 2 q1 #3
   )");
   EXPECT_EQ(Waiting(), 0);
