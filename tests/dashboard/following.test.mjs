@@ -36,7 +36,7 @@ test("a scheduled command shows its due time, is moved by its id, and is followe
   await device("charger", "cmd/charger");
   const visit = await open("#/clients/charger");
   await send(visit, "tariff", { Due: "2d" });
-  await visit.page.getByRole("table", { name: "Scheduled" }).getByRole("row", { name: /cmd\/charger/ }).waitFor();
+  await visit.page.getByRole("region", { name: "Scheduled" }).getByRole("row", { name: /cmd\/charger/ }).waitFor();
   await looksRight(visit, "command-scheduled");
   await send(visit, "tariff", { Topic: "cmd/charger", Due: "1s" });
   await shows(visit, "1 acknowledged");
