@@ -43,8 +43,7 @@ class Repository:
         return self.root / name
 
     def run(self, *command, **variables):
-        outside = dict.fromkeys(("XDG_CACHE_HOME", "TMPDIR"), str(self.root.parent))
-        environment = {**os.environ, **IDENTITY, "GIT_CONFIG_GLOBAL": "/dev/null", **outside, **variables}
+        environment = {**os.environ, **IDENTITY, "GIT_CONFIG_GLOBAL": "/dev/null", "TMPDIR": str(self.root.parent), **variables}
         return subprocess.run(command, cwd=self.root, env=environment, capture_output=True, text=True, start_new_session=True, timeout=300)
 
     def commit(self, source):
@@ -68,7 +67,7 @@ class Repository:
         ran = self.root.parent / "ran"
         ran.write_text("")
         done = self.run("tests/ci/full_run.sh", "one", "two", "three", RAN=str(ran), **variables)
-        return done.returncode == 0, ran.read_text().splitlines(), (self.root / ".ci/last-full-run").read_text().strip()
+        return done.returncode == 0, ran.read_text().splitlines(), (self.root / ".ci/last-full-run").read_text().split()[0]
 
 
 @pytest.fixture
@@ -147,6 +146,16 @@ def test_the_full_run_goes_on_after_an_interruption(repository):
     assert repository.full_run() == (True, ["two second", "three second"], repository.head)
 
 
+def test_the_full_run_goes_on_in_another_clone(repository, tmp_path):
+    repository.full_run(FAILING="two")
+    repository.commit("fixed")
+    repository.run("git", "clone", "-q", ".", tmp_path / "elsewhere/clone")
+    started = repository.head
+    repository.root = tmp_path / "elsewhere/clone"
+    assert repository.full_run() == (True, ["two fixed"], started)
+    assert (repository.root / ".ci/last-full-run").read_text() == started + "\n"
+
+
 def test_after_a_fix_the_failed_lane_runs_again_and_the_older_commit_is_recorded(repository):
     passed, ran, recorded = repository.full_run(FAILING="two")
     assert not passed and len(ran) == 3 and recorded != repository.head
@@ -157,5 +166,7 @@ def test_after_a_fix_the_failed_lane_runs_again_and_the_older_commit_is_recorded
 def test_a_lane_that_passed_on_another_branch_runs_again(repository):
     repository.commit("abandoned")
     repository.full_run(FAILING="three")
+    record = (repository.root / ".ci/last-full-run").read_text()
     repository.run("git", "reset", "--hard", repository.head)
+    repository.write(".ci/last-full-run", record)
     assert repository.full_run() == (True, ["one second", "two second", "three second"], repository.head)
