@@ -25,11 +25,12 @@ export interface Override {
   force?: true;
 }
 
-// Without `stored`, the name must be new. Empty fields are left out. `text` says what was done.
+// Without `stored`, the name must be new. Empty fields are left out, except `key`: an empty one means none.
+// `text` says what was done.
 export async function saveDefinition(
   kind: Definition["kind"], name: string, fields: Fields, stored: Revised | undefined, override: Override,
 ) {
-  const body = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== "")) as DefinitionFields;
+  const body = Object.fromEntries(Object.entries(fields).filter(([field, value]) => value !== "" || field === "key")) as DefinitionFields;
   try {
     const outcome = await ask(PUT_DEFINITION, { parameters: { kind, name, ...override }, body, revision: stored?.revision ?? 0 });
     // Without a change, the answer has the revision of all definitions.
