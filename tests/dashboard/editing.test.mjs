@@ -160,6 +160,15 @@ test("the form declares an ordered queue", async () => {
   await visit.close();
 });
 
+test("without a target, the form of a connector says where one comes from", async () => {
+  const visit = await open("#/connectors");
+  await press(visit, "New connector");
+  await dialogOf(visit).getByText("There is no target yet.").waitFor();
+  assert.ok(await dialogOf(visit).getByRole("button", { name: "Save" }).isDisabled());
+  await looksRight(visit, "connector-no-target");
+  await visit.close();
+});
+
 test("a trial judges the topics that the rule reads and may publish to", async () => {
   await putRule("narrow");
   const visit = await open("#/sql?kind=connectors&name=narrow");

@@ -84,7 +84,10 @@ test("a role is shown only the buttons and screens that it may use", async () =>
   const screens = [
     // Address, what shows that it is loaded, and the buttons of read, and those that operate and admin have in addition.
     ["#/clients/sensor-0001", "Session ends", [], ["Send a command", "Trace", "Ban", "Disconnect"], ["Delete session"]],
-    ["#/connectors/crm", "Runs on", [], ["Pause", "Skip failing messages", "Replay 3 dead letters"], ["Drop 3 dead letters"]],
+    [
+      "#/connectors/crm", "Runs on", [], ["Try a message", "Pause", "Skip failing messages", "Replay 3 dead letters"],
+      ["Drop 3 dead letters"],
+    ],
     ["#/bans", "192.0.2.0/24", [], ["Add a ban", "Lift"], []],
     ["#/live", "firmware", ["Show"], ["Pause", "Publish"], []],
     ["#/users", "hall 3", [], [], ["Import", "Add a user"]],

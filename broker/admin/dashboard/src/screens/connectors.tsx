@@ -1,15 +1,21 @@
-// Bridges, webhooks and Kafka: how each is doing, and what its target has refused.
+// Bridges, webhooks, databases and Kafka: how each is doing, and what its target has refused.
+import type { ComponentChildren } from "preact";
 import { ask } from "../lib/api";
 import type { Connector, DeadLetter, Overview } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
+import { hasTrial, isStuck, receives, sends, troubleOf } from "../lib/connectors";
+import { PUT_DEFINITION } from "../lib/definitions";
 import { bytes, count, duration, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import type { MessageSource } from "../lib/stored_messages";
 import { ConfirmButton } from "../ui/confirm";
+import { FormButton } from "../ui/form_dialog";
 import { Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { MessageRows, StoredMessages } from "../ui/stored_messages";
 import { Below, NameLink, Table, type Column } from "../ui/table";
+import { ConnectorForm } from "./connector_form";
+import { TryConnector } from "./connector_trial";
 import { DeadLetterAction } from "./dead_letters";
 import { DeleteDefinition } from "./definition_dialog";
 import { EditDefinition, useStored } from "./definitions";
@@ -25,14 +31,7 @@ type Order = `POST connectors/{name}/${"pause" | "resume" | "copy" | "skip" | "d
 const REPLAY = "POST connectors/{name}/dead/replay";
 const DROP = "DELETE connectors/{name}/dead";
 
-const isStuck = (row: Connector) => row.state === "retrying" || row.state === "failing";
 const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_seconds) : "–");
-
-const delayOf = (row: Connector): [string, string][] =>
-  row.delay_seconds ? [["Delay", duration(row.delay_seconds)], ["Next due", moment(row.next_due_at)]] : [];
-
-// Only these bring messages from another system.
-const receives = (row: Connector) => row.type === "mqtt" || row.type === "kafka" || row.received > 0;
 
 export const errorOf = (row: Connector) => (isStuck(row) ? row.last_error : row.warning);
 
@@ -45,7 +44,7 @@ const COLUMNS: Column<Connector>[] = [
   { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("connectors", row.name)} name={row.name} /> },
   { title: "Type", cell: (row) => row.type },
   { title: "State", cell: (row) => <State row={row} /> },
-  { title: "Sent", number: true, cell: (row) => count(row.sent) },
+  { title: "Sent", number: true, cell: (row) => (sends(row) ? count(row.sent) : null) },
   { title: "Rows", number: true, wide: true, cell: (row) => count(row.rows) },
   { title: "Received", number: true, wide: true, cell: (row) => (receives(row) ? count(row.received) : null) },
   { title: "Queued", number: true, cell: (row) => count(row.queued_messages) },
@@ -54,10 +53,13 @@ const COLUMNS: Column<Connector>[] = [
   { title: "Error", class: "words", cell: errorOf },
 ];
 
+const newForm = (close: () => void) => <ConnectorForm close={close} saved={(name) => location.assign(hashOf("connectors", name))} />;
+
 export function ConnectorsScreen() {
   const links = [
     useAllowed("GET definitions") && <a key="definitions" class="button" href={hashOf("definitions")}>Definitions</a>,
     useAllowed("POST rules/try") && <a key="sql" class="button" href={hashOf("sql")}>Try SQL</a>,
+    <FormButton key="new" needs={PUT_DEFINITION} label="New connector" primary form={newForm} />,
   ];
   const { data, error } = usePoll("connectors", (signal) => ask("GET connectors", { signal }));
   return (
@@ -75,6 +77,7 @@ export function ConnectorsScreen() {
 }
 
 function Actions({ row, changed }: { row: Connector; changed: () => void }) {
+  const backlog = sends(row) ? "Its queue grows" : "Records wait in Kafka";
   const letters = plural(row.dead_letters, "dead letter");
   const button = (verb: string, what: string, text: string, request: Order) => (
     <ConfirmButton
@@ -87,16 +90,16 @@ function Actions({ row, changed }: { row: Connector; changed: () => void }) {
     />
   );
   return (
-    <div class="row">
+    <>
       {row.state === "paused"
-        ? button("Resume", row.name, "It sends what has been queued meanwhile.", "POST connectors/{name}/resume")
-        : button("Pause", row.name, "Its queue grows until it is resumed, also after a restart.", "POST connectors/{name}/pause")}
+        ? button("Resume", row.name, "It delivers what has waited meanwhile.", "POST connectors/{name}/resume")
+        : button("Pause", row.name, `${backlog} until it is resumed, also after a restart.`, "POST connectors/{name}/pause")}
       {row.type === "mqtt" &&
         button("Copy", "retained messages again", "The bridge fetches and sends them anew.", "POST connectors/{name}/copy")}
       {isStuck(row) && button("Skip", "failing messages", "These messages become dead letters.", "POST connectors/{name}/skip")}
       {row.dead_letters > 0 && button("Replay", letters, "They go to the end of the queue, behind newer messages.", REPLAY)}
       {row.dead_letters > 0 && button("Drop", letters, "They are lost. This cannot be undone.", DROP)}
-    </div>
+    </>
   );
 }
 
@@ -128,6 +131,33 @@ function DeadLetters({ name, changed }: { name: string; changed: () => void }) {
   );
 }
 
+type Fact = [string, ComponentChildren];
+
+function factsOf(row: Connector): Fact[] {
+  const only = (applies: unknown, ...facts: Fact[]) => (applies ? facts : []);
+  return [
+    ["State", <State key="state" row={row} />],
+    ["Since", moment(row.since)],
+    ["Runs on", row.node ?? "–"],
+    ["Type", row.type],
+    ["Target", <span key="target" class="mono break">{row.target}</span>],
+    ["Topics", row.topics?.map((topic) => <p key={topic} class="mono">{topic}</p>) ?? "–"],
+    ...only(row.table, ["Table", row.table]),
+    ...only(row.delay_seconds, ["Delay", duration(row.delay_seconds ?? 0)], ["Next due", moment(row.next_due_at)]),
+    ...only(
+      sends(row), ["Queued", `${count(row.queued_messages)} (${bytes(row.queued_bytes)})`], ["Queues QoS 0", row.queue_qos0 ? "yes" : "no"],
+      ["Oldest", oldestOf(row)], ["Sent", count(row.sent)],
+    ),
+    ...only(typeof row.rows === "number", ["Rows", count(row.rows)]),
+    ...only(receives(row), ["Received", count(row.received)]),
+    ["Filtered", count(row.filtered)],
+    ["Retried", count(row.retried)],
+    ["Dropped or expired", count(row.dropped + row.expired)],
+    ["Last error", row.last_error ? `${row.last_error} (${moment(row.last_error_at)})` : "–"],
+    ["Last notice", row.last_notice ? `${row.last_notice} (${moment(row.last_notice_at)})` : "–"],
+  ];
+}
+
 export function ConnectorScreen({ name, list, overview }: { name: string; list: "connectors" | "rules"; overview: Overview | null }) {
   const { data, error, refresh } = usePoll(`connector ${name}`, (signal) =>
     ask("GET connectors/{name}", { parameters: { name }, signal }));
@@ -136,6 +166,7 @@ export function ConnectorScreen({ name, list, overview }: { name: string; list: 
   const actions = data && (
     <div class="row">
       {stored && <EditDefinition stored={stored} saved={reread} />}
+      {hasTrial(data) && <TryConnector connector={data} />}
       <Actions row={data} changed={refresh} />
       {stored && <DeleteDefinition stored={stored} done={() => location.assign(hashOf(list))} />}
     </div>
@@ -153,39 +184,16 @@ export function ConnectorScreen({ name, list, overview }: { name: string; list: 
       {data && (
         <>
           <FillingNotices overview={overview} of={`$connector/${name}`} />
+          {isStuck(data) && <div class={`notice notice-${TONES[data.state]}`} role="status">{troubleOf(data)}</div>}
           {data.untried && <p class="notice">The connector is ready. Its first message will show whether the target works.</p>}
           {data.warning && <div class="notice notice-warn" role="status">{data.warning}</div>}
-          <div class="panel">
-            <Facts
-              rows={[
-                ["State", <State key="state" row={data} />],
-                ["Since", moment(data.since)],
-                ["Runs on", data.node ?? "–"],
-                ["Target", <span key="target" class="mono break">{data.target}</span>],
-                ["Topics", data.topics?.map((topic) => <p key={topic} class="mono">{topic}</p>) ?? "–"],
-                ...(data.table ? [["Table", data.table] as [string, string]] : []),
-                ...delayOf(data),
-                ["Queued", `${count(data.queued_messages)} (${bytes(data.queued_bytes)})`],
-                ["Queues QoS 0", data.queue_qos0 ? "yes" : "no"],
-                ["Oldest", oldestOf(data)],
-                ["Sent", count(data.sent)],
-                ...(typeof data.rows === "number" ? [["Rows", count(data.rows)] as [string, string]] : []),
-                ...(receives(data) ? [["Received", count(data.received)] as [string, string]] : []),
-                ["Filtered", count(data.filtered)],
-                ["Retried", count(data.retried)],
-                ["Dropped or expired", count(data.dropped + data.expired)],
-                ["Last error", data.last_error ? `${data.last_error} (${moment(data.last_error_at)})` : "–"],
-                ["Last notice", data.last_notice ? `${data.last_notice} (${moment(data.last_notice_at)})` : "–"],
-              ]}
-            />
-          </div>
+          <div class="panel"><Facts rows={factsOf(data)} /></div>
           {data.sql && <><h2>SQL</h2><pre class="panel rules">{data.sql}</pre></>}
           {data.select && <><h2>Rule</h2><pre class="panel rules">{data.select}</pre></>}
           {data.select && mayTry && <a href={hashOf("sql", null, trial)}>Try it</a>}
-          <h2>Waiting messages</h2>
-          {data.node
-            ? <ConnectorQueue name={name} connected={data.state !== "paused" && !data.delay_seconds} />
-            : <Empty>No node runs this connector now.</Empty>}
+          {sends(data) && <h2>Waiting messages</h2>}
+          {sends(data) && data.node && <ConnectorQueue name={name} connected={data.state !== "paused" && !data.delay_seconds} />}
+          {!data.node && <Empty>No node runs this connector now.</Empty>}
           <h2>Dead letters</h2>
           <DeadLetters name={name} changed={refresh} />
         </>

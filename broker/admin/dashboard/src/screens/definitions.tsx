@@ -12,6 +12,7 @@ import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Empty, Loading, Pill, Problem, Silent, TextArea, Title, type Tone } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
+import { ConnectorForm } from "./connector_form";
 import { DeleteDefinition } from "./definition_dialog";
 import { SqlForm } from "./definition_forms";
 
@@ -67,12 +68,12 @@ function Editor({ stored, close, saved }: { stored?: Definition; close: () => vo
   );
 }
 
-// A rule that republishes and a check have a form. Other definitions are edited as YAML.
+// Opens the form of a rule, a check or a connector.
 export function EditDefinition({ stored, saved, small }: { stored: Definition; saved: () => void; small?: boolean }) {
   const isRule = stored.fields?.type === "republish";
   const form = (close: () => void) => (isRule || stored.kind === "checks"
     ? <SqlForm isRule={isRule} stored={stored} close={close} saved={saved} />
-    : <Editor stored={stored} close={close} saved={saved} />);
+    : <ConnectorForm stored={stored} close={close} saved={saved} />);
   return <FormButton needs={PUT_DEFINITION} label="Edit" small={small} form={form} />;
 }
 

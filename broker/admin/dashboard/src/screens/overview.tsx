@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Cluster, Connector, Overview } from "../lib/api_types";
+import { isStuck } from "../lib/connectors";
 import { bytes, latency, percent, plural, rate, short } from "../lib/format";
 import { samplesOfDay, type History, type Sample } from "../lib/history";
 import { usePoll } from "../lib/poll";
@@ -58,7 +59,7 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
 export function connectorTrouble(row: Connector): string {
   const found: string[] = [];
   if (row.state !== "running") {
-    const error = (row.state === "retrying" || row.state === "failing") && row.last_error ? ` (${row.last_error})` : "";
+    const error = isStuck(row) && row.last_error ? ` (${row.last_error})` : "";
     found.push(`is ${row.state}${error}, with ${plural(row.queued_messages, "message")} waiting`);
   }
   if (row.dead_letters > 0) found.push(`has ${plural(row.dead_letters, "dead letter")}`);

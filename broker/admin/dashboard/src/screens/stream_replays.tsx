@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Stream, StreamReplay } from "../lib/api_types";
+import { sends } from "../lib/connectors";
 import { count, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { ConfirmButton } from "../ui/confirm";
@@ -16,7 +17,7 @@ const CANCEL = "DELETE streams/{name}/replays";
 async function readTargets(signal: AbortSignal): Promise<string[]> {
   const [{ connectors }, { queues }] = await Promise.all([ask("GET connectors", { signal }), ask("GET queues", { signal })]);
   return [
-    ...connectors.filter((each) => each.type !== "republish").map((each) => `connector/${each.name}`),
+    ...connectors.filter((each) => sends(each) && each.type !== "republish").map((each) => `connector/${each.name}`),
     ...queues.filter((each) => each.settings).map((each) => `queue/${each.name}`),
   ];
 }

@@ -6,10 +6,11 @@ interface Props {
   label: string;
   filters: string[]; // with the empty fields, which the form leaves out when it saves
   optional?: boolean;
+  add?: string; // on the button
   onInput: (filters: string[]) => void;
 }
 
-export function FilterList({ id, label, filters, optional, onInput }: Props) {
+export function FilterList({ id, label, filters, optional, add = "Add a filter", onInput }: Props) {
   const required = !optional && filters.every((filter) => filter === "");
   return (
     <div class="filter-list">
@@ -20,7 +21,7 @@ export function FilterList({ id, label, filters, optional, onInput }: Props) {
           onInput={(value) => onInput(filters.map((each, at) => (at === index ? value : each)))}
         />
       ))}
-      <button type="button" class="button button-small" onClick={() => onInput([...filters, ""])}>Add a filter</button>
+      <button type="button" class="button button-small" onClick={() => onInput([...filters, ""])}>{add}</button>
     </div>
   );
 }
