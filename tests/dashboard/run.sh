@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Tests of the dashboard: types, the parts without a browser, and the page in Chromium.
 #
-#   tests/dashboard/run.sh [--no-browser] BUILD-FOLDER RESULT-FILE [node --test arguments...]
+#   tests/dashboard/run.sh [--no-browser | --servers] BUILD-FOLDER RESULT-FILE [node --test arguments...]
 #
+# --servers: the browser tests only the connectors' screens, against a real PostgreSQL, Kafka, InfluxDB and mosquitto.
 # BUILD-FOLDER: a CMake build folder with skeinmqd in it, such as build/release. What npm brings for the tests is kept beside it.
 # DASHBOARD_DEVICES sets the size of the fleet in fleet.test.mjs. DASHBOARD_PICTURES names a folder for screenshots.
 set -euo pipefail
@@ -11,7 +12,13 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 in_browser=(page broker fleet sign_on queues definitions tenants device_page stored_messages commands online_page formats history
   editing outcomes live_lists streams following full_queues customer)
-if [[ $1 == --no-browser ]]; then in_browser=() && shift; fi
+case $1 in
+  --no-browser) in_browser=() && shift ;;
+  --servers)
+    "$root/tests/integration/kafka/setup.sh"
+    in_browser=(connectors) && shift
+    ;;
+esac
 build=$(cd "$1" && pwd)
 result=$2
 shift 2
