@@ -214,12 +214,13 @@ test_queues_at_full_size() {
 }
 
 # Its types, its parts without a browser, and the page in Chromium, also against a real node.
-test_dashboard() {
+test_dashboard() { # [--servers]
   if ! has_chromium; then
     left_out+=("the tests in a browser, which need /usr/bin/chromium or \$CHROMIUM")
     return
   fi
-  step "dashboard" "$results/dashboard.xml" "$root/tests/dashboard/run.sh" "$root/build/release" "$results/dashboard.xml"
+  local result=$results/$lane-dashboard.xml
+  step "dashboard${1+ $1}" "$result" "$root/tests/dashboard/run.sh" "$@" "$root/build/release" "$result"
 }
 
 run_fuzzers() { # SECONDS
@@ -357,6 +358,7 @@ run_long_lane() {
       ! has_micromamba "the tests with a real kube-apiserver and S3 server" ||
         step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
       MARKS="(nightly or servers) and not long" test_integration release
+      test_dashboard --servers
       MARKS="nightly or servers" test_helm release
       ! has_micromamba tests/sqlite_versions.sh || step "versions of SQLite" - "$root/tests/sqlite_versions.sh"
       test_conformance_at_edge
