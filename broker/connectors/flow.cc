@@ -16,6 +16,11 @@ bool BlamesTheMessage(ReasonCode reason) {
          reason == ReasonCode::kPayloadFormatInvalid;
 }
 
+bool MayConcernOneMessage(ReasonCode reason) {
+  return BlamesTheMessage(reason) || reason == ReasonCode::kNotAuthorized ||
+         reason == ReasonCode::kImplementationSpecificError;
+}
+
 bool BlamesTheRate(ReasonCode reason) {
   return reason == ReasonCode::kQuotaExceeded || reason == ReasonCode::kMessageRateTooHigh;
 }
@@ -192,7 +197,7 @@ void Flow::OnAnswer(const mqtt::Ack& ack) {
 void Flow::OnRefused(uint64_t ordinal, ReasonCode reason) {
   const std::string why = "PUBLISH is refused: " + std::string(mqtt::ReasonCodeName(reason));
   // What this broker may take later it refuses by the end of the connection.
-  if (!inbound_ && reason != ReasonCode::kNotAuthorized && !BlamesTheMessage(reason)) {
+  if (!inbound_ && !MayConcernOneMessage(reason)) {
     if (BlamesTheRate(reason)) OnOverload();
     return destination_.Fail({Verdict::kLater, why});
   }

@@ -220,3 +220,10 @@ def test_what_waits_shows_in_the_queues_and_qos_0_is_not_discarded_quietly(tmp_p
         metrics.wait_value(site.running, "skeinmq_queued_messages", 1, DEADLINE)
         site.reconfigure({**connector, "max_rate": 5})
         wait_until(lambda: "connector.qos0_discarded connector=b messages=3" in site.running.log(), DEADLINE, "the loss is logged")
+
+
+def test_a_message_that_the_remote_broker_is_not_willing_to_take_stops_no_other(tmp_path, remote):
+    remote.on_publish = lambda topic: 0x83 if topic == "t/1" else 0
+    with Site(tmp_path, bridge(remote, "t/# out 1")) as site:
+        publish(site, numbered(5))
+        site.wait(state="running", queued_messages=0, sent=4, dead_letters=1)
