@@ -73,6 +73,19 @@ def test_only_an_operator_gives_a_certificate_its_tenant(tmp_path):
         assert [user_of(name) for name in ("SN1", "acme:SN1", "SN9")] == [None, None, "acme:SN1"]
 
 
+def test_a_first_tie_locks_out_the_certificate_with_the_users_name(tmp_path):
+    with factory(tmp_path) as (node, connect, _):
+        for name in ("SN1", "SN2"):
+            api(node, USERS, "POST", {"name": name, "superuser": True}, status=201)
+        kept, _ = connect("SN1")
+        ctl(node, "users", "set", "SN1", "--certificate", "SN1")
+        kept.publish("t", qos=1)
+        kept.disconnect()
+        replaced, _ = connect("SN2")
+        ctl(node, "users", "set", "SN2", "--certificate", "SN9")
+        replaced.expect_closed(NOT_AUTHORIZED)
+
+
 def test_a_tie_waits_for_cluster_version_6(tmp_path):
     with start_node(tmp_path, config_of(**{"cluster.version": 5})) as node:
         assert "version 6" in api(node, USERS, "POST", {"name": "x", "certificate": "SN1"}, status=409)["error"]

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/access/tenants/names.h"
 #include "broker/base/hash.h"
 
 namespace skein::users {
@@ -22,6 +23,10 @@ const char* WhyRevoked(const User& user, std::string_view client_id, uint64_t pa
     return "the user is tied to another client id";
   if (password != 0 && !HasPassword(user, password) && password != DigestOfCertificate(user))
     return auth::kOtherPassword;
+  // Without a tie, the certificate has had the user's name.
+  if (password == 0 && !user.certificate.empty() &&
+      user.certificate != tenants::OwnUserName(user.tenant, user.name))
+    return "the user is tied to another certificate";
   return nullptr;
 }
 
