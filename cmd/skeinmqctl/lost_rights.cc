@@ -10,9 +10,11 @@
 #include "broker/access/auth/principal.h"
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/auth/rules_file.h"
+#include "broker/admin/operations/connectors.h"
 #include "broker/admin/operations/queues.h"
 #include "broker/admin/operations/settings.h"
 #include "broker/admin/operations/traces.h"
+#include "broker/mqtt/due.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/kernel/permissions.h"
 #include "cmd/skeinmqctl/lists.h"
@@ -110,10 +112,26 @@ class RightsSurvey {
                        "may lose their logins: tokens that have the claim aud are refused",
                        "set the authenticator's audience"});
     }
-    return std::move(lost_);
+    return ReviewDelayedTopics() ? std::optional(std::move(lost_)) : std::nullopt;
   }
 
  private:
+  // The broker itself schedules such a publish, and judges the right to its final topic.
+  bool ReviewDelayedTopics() {
+    const auto all = node_.Ask<ops::ListConnectors>();
+    if (!all) return false;
+    for (const ops::Connector& connector : all->connectors) {
+      for (const std::string& filter : ops::ValueOrEmpty(connector.topics)) {
+        if (!filter.starts_with(mqtt::kDelayedPrefix)) continue;
+        lost_.push_back({"the publishers to " + auth::Quoted(filter),
+                         "may lose their messages at cluster version 6, which bypass " +
+                             auth::Quoted(connector.name),
+                         "before you finalize, grant them the final topics"});
+      }
+    }
+    return true;
+  }
+
   bool AskQueues() {
     const auto all = node_.Ask<ops::ListQueues>();
     if (!all) return false;

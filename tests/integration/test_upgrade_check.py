@@ -42,3 +42,10 @@ def test_under_a_rule_file_only_the_present_workers_are_listed(tmp_path):
         (worker := back_end(node)).subscribe("$share/jobs/fleet/+/job", qos=1)
         assert "anonymous clients may lose the jobs of queue 'jobs'; its grant (" + ALLOW_ALL in ctl(node, "upgrade-check", code=1).stdout
         worker.disconnect()
+
+
+def test_the_publishers_to_a_rule_for_delayed_topics_are_listed(tmp_path):
+    rule = {"name": "delayed-2", "type": "republish", "from": ["$delayed/2/#"], "delay": "2s", "publish_to": ["fleet/#"],
+            "select": "SELECT substr(topic, 12) AS topic FROM messages"}
+    with start_node(tmp_path, config_of(connectors=[rule], **{"authorization.file": ALLOW_ALL, "cluster.version": 5})) as node:
+        assert losses(node) == ["the publishers to '$delayed/2/#' may lose their messages at cluster version 6, which bypass 'delayed-2'"]
