@@ -2,7 +2,7 @@
 //
 // Purpose: readers need them to find a stream's past after an edit of `from` (docs/adr/0076). The
 // admin API writes them with the stream's definition. For a stream in the files, the first node
-// that has the edit writes them. Thread: any. Limits: kMostEdits, and no edit older than the
+// that has the edit writes them. Thread: any. Limits: kMostEdits, and no edit older than twice the
 // stream's max_age.
 #pragma once
 

@@ -4,7 +4,6 @@
 #include <span>
 #include <utility>
 
-#include "broker/routing/topic.h"
 #include "broker/shard/streams/sources.h"
 
 namespace skein::shard::streams {
@@ -50,13 +49,8 @@ std::optional<Choice> Choice::For(const Env& env, const session::StreamReader& r
 
 bool Choice::Judge(const Env& env, const StreamPage& page, const session::StreamReader& reader) {
   // A successor gets messages of topics that an earlier source keeps again.
-  const std::string& part = reader.sources[source()].filters.front();
-  const auto covers = [&part](const std::string& filter) {
-    return routing::FilterCovers(filter, part);
-  };
-  const bool succeeds = std::ranges::any_of(
-      std::span(reader.sources).first(source()),
-      [&covers](const auto& earlier) { return std::ranges::any_of(earlier.filters, covers); });
+  const bool succeeds =
+      Succeeds(std::span(reader.sources).first(source()), reader.sources[source()].filters.front());
   const auto own = std::ranges::find_if(page.entries, [&](const StreamPage::Entry& entry) {
     return BelongsTo(env, reader, source(), entry.message->topic(),
                      succeeds ? MomentOf(entry).first : kNever);

@@ -172,7 +172,7 @@ bool TakeOneSource(const Env& env, TimeMs since, StreamReader* reader) {
 // source that covers one of its filters.
 size_t LastSuccessorOf(std::span<const StreamSource> sources, size_t index) {
   const auto succeeds = [&](const std::string& later) {
-    return AnyCovers(sources[index].filters, later);
+    return Succeeds(sources.subspan(index, 1), later);
   };
   size_t last = sources.size() - 1;
   while (last > index && std::ranges::none_of(sources[last].filters, succeeds))
@@ -318,6 +318,11 @@ Adapted AdaptSources(const Env& env, StreamReader* reader, std::optional<size_t>
   return result;
 }
 
+bool Succeeds(std::span<const StreamSource> earlier, std::string_view part) {
+  return std::ranges::any_of(
+      earlier, [part](const StreamSource& each) { return AnyCovers(each.filters, part); });
+}
+
 void JoinSources(std::vector<StreamSource>* sources) {
   for (auto one = sources->end(); one != sources->begin();) {
     if ((--one)->has_begun()) continue;
@@ -332,10 +337,8 @@ void JoinSources(std::vector<StreamSource>* sources) {
     if (later == sources->end() || !is_twin(*later)) continue;
     for (std::string& part : one->filters) {
       // AddSuccessors() knows a successor by its part.
-      const bool succeeds = std::any_of(
-          sources->begin(), one,
-          [&part](const StreamSource& earlier) { return AnyCovers(earlier.filters, part); });
-      if (succeeds || !AnyCovers(later->filters, part)) later->filters.push_back(std::move(part));
+      if (Succeeds({sources->begin(), one}, part) || !AnyCovers(later->filters, part))
+        later->filters.push_back(std::move(part));
     }
     one = sources->erase(one);
   }

@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <deque>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,6 +72,9 @@ enum class Adapted {
 // replace them. passed: a source that retention has passed; it goes if other streams may have more.
 Adapted AdaptSources(const Env& env, session::StreamReader* reader,
                      std::optional<size_t> passed = {});
+
+// Returns true if a source for this part continues one of the sources before it.
+bool Succeeds(std::span<const session::StreamSource> earlier, std::string_view part);
 
 // Unites sources that would begin at the same place, unless that gives a topic to another stream.
 void JoinSources(std::vector<session::StreamSource>* sources);
