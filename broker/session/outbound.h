@@ -183,6 +183,16 @@ class Outbound {
     }
   }
 
+  // No message is in that portion any more. The caller empties the portion.
+  void ForgetPortion(uint16_t portion) {
+    for (size_t i = 0; i < window_.size(); ++i) {
+      if (window_[i].delivery.portion == portion) window_[i].delivery.portion = 0;
+    }
+    for (size_t i = 0; i < queue_.size(); ++i) {
+      if (queue_[i].portion == portion) queue_[i].portion = 0;
+    }
+  }
+
   // What window and queue hold together.
   struct Contents {
     uint64_t messages = 0;

@@ -1,6 +1,7 @@
 #include "broker/session/tenant_portions.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/base/check.h"
 
@@ -47,6 +48,16 @@ void TenantPortions::Remove(SeatNumber seat, uint64_t cost) {
     removed_[measure] += taken[measure];
   }
   portion->budget->in_portions -= taken[kBytes];
+}
+
+void TenantPortions::Clear(SeatNumber seat) {
+  Portion* const portion = Find(seat);
+  if (portion == nullptr || portion->held[kMessages] == 0) return;
+  const uint64_t others = std::exchange(portion->held[kMessages], 1) - 1;
+  total_[kMessages] -= others;
+  removed_[kMessages] += others;
+  Remove(seat, 0);  // the last message takes all bytes
+  first_of_rest = 0;
 }
 
 void TenantPortions::Clear() {

@@ -50,6 +50,8 @@ class TenantPortions {
   void Add(SeatNumber seat, uint64_t cost);
   // A message may be older than its tenant, and was not added then. So no sum falls below 0.
   void Remove(SeatNumber seat, uint64_t cost);
+  // Gives the portion's messages to the rest.
+  void Clear(SeatNumber seat);
   // Empties all portions. They keep their caps.
   void Clear();
 

@@ -10,6 +10,7 @@ from admin_document import api, quoted
 from builtin_users import BAD_PASSWORD, answer_to, ctl, start_node
 from connectors import wait_for
 from mqtt_client import DEADLINE
+from persistence import LASTING
 from support.broker import wait_until
 from tenants import Tenant, back_end, burst, config_of
 
@@ -110,3 +111,34 @@ def test_a_deletion_forgets_the_tenants_devices(tmp_path):
         wait_until(lambda: all(known("acme")), DEADLINE, "the node knows the devices")
         assert api(node, "/api/v1/tenants/acme", "DELETE")["deleted"]
         assert (known("acme"), known("acme2")) == ([False] * 6, [True] * 6)
+
+
+def test_a_namesake_does_not_pay_for_what_a_back_end_has_yet_to_read(tmp_path):
+    def publishes_with_an_empty_quota(node, tenant):
+        wait_until(lambda: tenant.figure("queued_bytes") < 10_000, DEADLINE, "the old messages are not counted")
+        assert burst(tenant.join(), [("fleet/t", b"new")]) == [0]
+
+    with start_node(tmp_path, config_of()) as node:
+        reader = back_end(node, "billing", clean=False, props=LASTING)
+        reader.subscribe("tenants/+/fleet/#", qos=1)
+        reader.disconnect()
+        burst(Tenant(node, "acme").join(), [("fleet/t", b"x" * 10_000)] * 100)
+        ctl(node, "tenants", "delete", "acme")
+        heir = Tenant(node, "acme", max_queued_bytes=100_000)
+        publishes_with_an_empty_quota(node, heir)
+    with start_node(tmp_path, config_of()) as node:
+        heir.node, heir.login = node, (node.devices, *heir.login[1:])
+        wait_until(lambda: heir.figure("queued_bytes") > 0, DEADLINE, "the queue is counted")
+        publishes_with_an_empty_quota(node, heir)
+        reader = back_end(node, "billing", clean=False, props=LASTING)
+        assert [len(reader.take().payload) for _ in range(102)] == [10_000] * 100 + [3, 3]
+
+
+def test_a_stranger_cannot_file_a_refused_login_under_a_tenant(tmp_path):
+    """The reason would tell the tenant which of the operator's users exist."""
+    with start_node(tmp_path, config_of()) as node:
+        Tenant(node, "acme")
+        assert answer_to(node.devices, "backend", "wrong", "$tenant/acme:forged") == BAD_PASSWORD
+        assert answer_to(node.devices, "acme:dev", "wrong", "own") == BAD_PASSWORD
+        wait_until(lambda: len(api(node, "/api/v1/events", kind="client.refused")["events"]) == 2, DEADLINE, "both are events")
+        assert [row["client_id"] for row in api(node, "/api/v1/problems", tenant="acme")["clients"]] == ["$tenant/acme:own"]

@@ -171,7 +171,7 @@ std::shared_ptr<const Tenant> Registry::About(std::string_view topic) const {
 
 bool Registry::IsErased(std::string_view topic, TimeMs since) const {
   const std::shared_ptr<const Tenant> tenant = About(topic);
-  return tenant != nullptr && (tenant->state() == State::kDeleting || since < tenant->deleted_at());
+  return tenant != nullptr && tenant->IsErased(since);
 }
 
 std::vector<Registry::Row> Registry::List(std::string_view from, size_t limit) const {
@@ -243,8 +243,7 @@ absl::Status Registry::CheckResult(std::string_view topic, std::string_view publ
   const std::shared_ptr<const Tenant> tenant = OfTopic(topic);
   const State state = tenant == nullptr ? State::kUnknown : tenant->state();
   constexpr char kDeleted[] = "the tenant was deleted";
-  if (state == State::kDeleting || (tenant != nullptr && received_at < tenant->deleted_at()))
-    return absl::NotFoundError(kDeleted);
+  if (tenant != nullptr && tenant->IsErased(received_at)) return absl::NotFoundError(kDeleted);
   if (state != State::kUnknown) return absl::OkStatus();
   // Without a root, the topics of a deleted tenant are everybody's again.
   const bool has_existed =

@@ -57,6 +57,10 @@ class Registry {
   // Like OfTopic(), but also for the broker's own messages about a tenant's client, such as its
   // presence events.
   std::shared_ptr<const Tenant> About(std::string_view topic) const;
+  bool IsAbout(std::string_view topic, std::string_view name) const {
+    const std::shared_ptr<const Tenant> tenant = About(topic);
+    return tenant != nullptr && tenant->name() == name;
+  }
   // Returns true if a message from the time `since` is About() a tenant that is being deleted, or
   // that has been deleted after that time. Such a message is kept as no dead letter.
   bool IsErased(std::string_view topic, TimeMs since) const;

@@ -73,6 +73,8 @@ class Tenant {
   bool has_rate() const { return quota(Quota::kPublishRate) + quota(Quota::kPublishBytes) > 0; }
   // When the name's last deletion ended, or 0. Older logins, wills and messages are void.
   TimeMs deleted_at() const { return deleted_at_; }
+  // Returns true if the tenant is being deleted, or has been deleted since that time.
+  bool IsErased(TimeMs since) const { return state_ == State::kDeleting || since < deleted_at_; }
   bool is_deleted() const { return state_ == State::kUnknown && deleted_at_ != 0; }
 
   // spec: null if the tenant does not exist.

@@ -110,8 +110,10 @@ void ConnectHandler::Refuse(Connection& connection, const mqtt::Connect& connect
   if (why == auth::kUnknownUser && claimed.size() <= ClientHistory::kMaxClaimedUserBytes)
     why.append(" '").append(claimed).append("'");
   if (!denial.detail.empty()) why.append(": ").append(denial.detail);
+  // A tenant reads the refusals of its client ids, and must not learn of other users that way.
+  const bool forged = tenant.empty() && !tenants::TenantOfId(connect.client_id).empty();
   lifecycle_.RefuseConnect(connection, denial.reason, why.c_str(),
-                           tenants::WholeClientId(tenant, connect.client_id),
+                           forged ? "" : tenants::WholeClientId(tenant, connect.client_id),
                            tenants::WholeUserName(tenant, tenants::OwnUserName(tenant, claimed)),
                            ToldTo(connect, denial.reason));
 }

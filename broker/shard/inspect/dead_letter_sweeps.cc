@@ -3,14 +3,9 @@
 #include <algorithm>
 
 #include "broker/access/tenants/registry.h"
-#include "broker/mqtt/codec.h"
-#include "broker/session/connector_ids.h"
+#include "broker/shard/queues/portions.h"
 
 namespace skein::shard::inspect {
-
-bool HoldsDeadLetters(std::string_view client_id) {
-  return session::PartitionKey(client_id) != client_id;
-}
 
 void DeadLetterSweeps::Begin(SessionRef letters, const std::string& tenant) {
   using Walk = jobs::QueueWalk;
@@ -27,7 +22,7 @@ void DeadLetterSweeps::Begin(SessionRef letters, const std::string& tenant) {
   sweep.walk.Reset(*session, std::max(sweep.clean_below, jobs::FirstQueued(*session)),
                    session->last_sequence());
   sweep.walk.visit = [this, &sweep, tenant](session::Session* from, const auto& letter) {
-    if (letter.message && IsOfTenant(*from, *letter.message, tenant))
+    if (letter.message && env_.ports.tenants->IsAbout(queues::OwnersTopic(*letter.message), tenant))
       sweep.skipped |= !End(from, letter);
     if (!sweep.skipped) sweep.clean_below = letter.sequence + 1;
     return Walk::Step::kNext;
@@ -43,18 +38,6 @@ DeadLetterSweeps::State DeadLetterSweeps::StateOf(SessionRef letters,
   const Sweep& sweep = found->second;
   if (sweep.walk.state == Walked::kReading) return State::kReading;
   return sweep.walk.state == Walked::kFinished && !sweep.skipped ? State::kClean : State::kLeft;
-}
-
-bool DeadLetterSweeps::IsOfTenant(const session::Session& letters, const mqtt::Message& letter,
-                                  const std::string& tenant) const {
-  std::string_view topic = letter.topic();
-  if (session::IsConnectorId(letters.client_id())) {
-    std::string_view properties = letter.properties();
-    std::string_view key;
-    if (!mqtt::NextUserProperty(&properties, &key, &topic)) return false;  // the message's topic
-  }
-  const auto about = env_.ports.tenants->About(topic);
-  return about != nullptr && about->name() == tenant;
 }
 
 bool DeadLetterSweeps::End(session::Session* letters, const session::StoredDelivery& letter) {

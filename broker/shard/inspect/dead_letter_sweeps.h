@@ -10,15 +10,11 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "broker/shard/jobs/queue_walker.h"
 
 namespace skein::shard::inspect {
-
-// Returns true for the second session of a connector, a rule or a declared queue.
-bool HoldsDeadLetters(std::string_view client_id);
 
 class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
  public:
@@ -48,8 +44,6 @@ class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Qu
     jobs::QueueWalk walk;
   };
 
-  bool IsOfTenant(const session::Session& letters, const mqtt::Message& letter,
-                  const std::string& tenant) const;
   // Returns false if the connector has the letter.
   bool End(session::Session* letters, const session::StoredDelivery& letter);
 

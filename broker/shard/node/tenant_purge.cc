@@ -1,9 +1,12 @@
 #include "broker/shard/node/tenant_purge.h"
 
+#include <utility>
+
 #include "broker/base/cluster_version.h"
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/kernel/group_names.h"
 #include "broker/shard/node/core.h"
+#include "broker/shard/queues/portions.h"
 
 namespace skein::shard {
 
@@ -67,15 +70,20 @@ bool TenantPurge::HoldsItsJob(const Env& env, const session::Session& session) c
 }
 
 void TenantPurge::EndSessions(Core* core) {
-  const ShardState& state = core->state();
+  ShardState& state = core->state();
+  const uint32_t seat = state.env.tenants.FindByTopic(prefix_);
   for (const size_t end = std::min(slot_ + kSlice, state.sessions.slots()); slot_ < end; ++slot_) {
-    const session::Session* const session = state.sessions.At(static_cast<SessionSlot>(slot_));
+    session::Session* const session = state.sessions.At(static_cast<SessionSlot>(slot_));
     if (session == nullptr) continue;
     const bool own = IsOfTenant(state.env, *session);
     if (own || HoldsItsJob(state.env, *session)) ++result_.found;
-    if (!own && session->has_queued() && inspect::HoldsDeadLetters(session->client_id()) &&
+    if (!own && session->has_queued() && session::KeepsDeadLetters(session->client_id()) &&
         state.cluster.Serves(session->key))
       dead_letters_.push_back({session->slot(), session->token()});
+    if (session->portions() != nullptr && seat != 0 && std::in_range<session::SeatNumber>(seat)) {
+      queues::Portions::Disown(session, static_cast<session::SeatNumber>(seat));
+      state.quota.ReviewPortions(*session);
+    }
     if (own) core->desk().EndSession(std::string(session->client_id()), &last_record_);
   }
   if (slot_ < state.sessions.slots() && result_.found < kMostRemoved) return;
@@ -108,9 +116,12 @@ inspect::Question::Left TenantPurge::RemoveDeadLetters(Core* core) {
 // A stream may have had the tenant's topics under an earlier `from`, so all are searched.
 void TenantPurge::BeginErasures(Core* core) {
   if (core->state().env.ClusterVersion() < kErasureVersion) return;
-  for (const auto& [name, stream] : core->streams().all())
-    erasures_.push_back(
-        core->streams().eraser().Begin({name, prefix_ + "+/#", streams::Eraser::kResume}));
+  for (const auto& [name, stream] : core->streams().all()) {
+    for (const std::string& filter : {prefix_ + "+/#", std::string("$events/#")}) {
+      erasures_.push_back(core->streams().eraser().Begin(
+          {.stream = name, .filter = filter, .from = streams::Eraser::kResume, .about = tenant_}));
+    }
+  }
 }
 
 bool TenantPurge::CollectErasures(Core* core) {

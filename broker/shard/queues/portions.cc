@@ -54,12 +54,17 @@ bool Portions::HasPortionFor(const Session& session, const routing::ShareRef* gr
          session.Bounds(env_.limits).refuses;
 }
 
+Portions::SeatNumber Portions::SeatThatPays(uint32_t number, const mqtt::Message& message) const {
+  const bool pays = number != 0 && std::in_range<SeatNumber>(number) &&
+                    !env_.tenants[number].tenant->IsErased(message.received_at());
+  return pays ? static_cast<SeatNumber>(number) : SeatNumber{0};
+}
+
 Portions::SeatNumber Portions::OpenIfOfTenant(Session& session, const mqtt::Message& message,
                                               const routing::ShareRef* group) {
-  const uint32_t number =
-      HasPortionFor(session, group) ? env_.tenants.OfTopic(OwnersTopic(message)) : 0;
-  if (number == 0 || !std::in_range<SeatNumber>(number)) return 0;
-  const auto seat = static_cast<SeatNumber>(number);
+  if (!HasPortionFor(session, group)) return 0;
+  const SeatNumber seat = SeatThatPays(env_.tenants.OfTopic(OwnersTopic(message)), message);
+  if (seat == 0) return 0;
   if (session.portions() == nullptr && session.stored.messages > 0) CountLater(&session);
   ProvidePortions(&session).Open(seat, SeatAt(seat).budget);
   return seat;
@@ -68,9 +73,8 @@ Portions::SeatNumber Portions::OpenIfOfTenant(Session& session, const mqtt::Mess
 Portions::SeatNumber Portions::Find(const Session& session,
                                     const session::StoredDelivery& entry) const {
   if (!HasPortionFor(session, &entry.share)) return 0;
-  const uint32_t number = env_.tenants.FindByTopic(OwnersTopic(*entry.message));
-  const auto seat =
-      std::in_range<SeatNumber>(number) ? static_cast<SeatNumber>(number) : SeatNumber{0};
+  const SeatNumber seat =
+      SeatThatPays(env_.tenants.FindByTopic(OwnersTopic(*entry.message)), *entry.message);
   const Portion* const portion = session.portions()->Find(seat);
   return portion != nullptr && portion->held[Measure::kMessages] > 0 ? seat : SeatNumber{0};
 }
@@ -117,6 +121,11 @@ void Portions::CountMemoryOnly(const Session& session) {
     if (sent_as == 0 && each.portion != 0) portions.Add(each.portion, each.cost);
     return true;
   });
+}
+
+void Portions::Disown(Session* session, SeatNumber seat) {
+  session->portions()->Clear(seat);
+  if (session->outbound_if_any() != nullptr) session->outbound().ForgetPortion(seat);
 }
 
 // --- a queue that was loaded ---

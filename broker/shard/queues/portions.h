@@ -52,6 +52,9 @@ class Portions : private Uses<Env, SessionTable, SubscriptionTable, Quota> {
   // What is still counted for the store was an estimate.
   static void OnStoreEmpty(const session::Session& session);
 
+  // The messages of a tenant that is being deleted stay in the queue, as part of the rest.
+  static void Disown(session::Session* session, SeatNumber seat);
+
   // --- a queue that was loaded
   void OnRestored(session::Session* session);
   // Returns those whose stored messages can be counted from now on.
@@ -86,6 +89,8 @@ class Portions : private Uses<Env, SessionTable, SubscriptionTable, Quota> {
  private:
   SeatNumber OpenIfOfTenant(session::Session& session, const mqtt::Message& message,
                             const routing::ShareRef* group);
+  // number: of the seat of the message's topic. Returns 0 if the message has outlived its tenant.
+  SeatNumber SeatThatPays(uint32_t number, const mqtt::Message& message) const;
   // Counts the messages in memory anew, and none in the store.
   static void CountMemoryOnly(const session::Session& session);
   void CountLater(session::Session* session);

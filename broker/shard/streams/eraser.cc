@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/access/tenants/registry.h"
 #include "broker/base/cluster_version.h"
 #include "broker/routing/topic.h"
 
@@ -14,6 +15,10 @@ constexpr size_t kMostResumed = 1'024;
 
 absl::Status StreamIsMoving() {
   return absl::UnavailableError("the stream is loading or moving; try again");
+}
+
+std::string KeyOfOrder(const ErasureOrder& order) {
+  return order.about + ":" + order.filter;
 }
 
 }  // namespace
@@ -39,7 +44,7 @@ std::shared_ptr<const Erasure> Eraser::Begin(ErasureOrder order) {
   uint64_t from = erasure->order.from;
   if (from == kResume) {
     if (stream.erased_below.size() >= kMostResumed) stream.erased_below.clear();
-    from = stream.erased_below[erasure->order.filter];
+    from = stream.erased_below[KeyOfOrder(erasure->order)];
   }
   erasure->key = stream.session.key;
   erasure->below = stream.session.last_sequence() + 1;
@@ -69,8 +74,9 @@ void Eraser::OnPage(const std::shared_ptr<Erasure>& erasure, CursorPage* page) {
   }
   Stream& stream = found->second;
   std::erase_if(page->entries, [&](const session::StoredDelivery& entry) {
-    return entry.sequence < stream.oldest() ||
-           !routing::TopicMatchesFilter(entry.message->topic(), order.filter);
+    const std::string_view topic = entry.message->topic();
+    return entry.sequence < stream.oldest() || !routing::TopicMatchesFilter(topic, order.filter) ||
+           (!order.about.empty() && !env_.ports.tenants->IsAbout(topic, order.about));
   });
   erasure->messages += page->entries.size();
   for (const session::StoredDelivery& entry : page->entries)
@@ -79,7 +85,7 @@ void Eraser::OnPage(const std::shared_ptr<Erasure>& erasure, CursorPage* page) {
   erasure->last_record = stream.session.stored.last_lsn;
   erasure->next = page->end ? 0 : page->next;
   if (order.from == kResume)
-    stream.erased_below[order.filter] = page->end ? erasure->below : page->next;
+    stream.erased_below[KeyOfOrder(order)] = page->end ? erasure->below : page->next;
   if (!page->end && env_.now < erasure->until) Read(stream, erasure);
 }
 

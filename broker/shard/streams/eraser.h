@@ -21,6 +21,7 @@ struct ErasureOrder {
   std::string filter;
   uint64_t from = 1;  // a sequence, or Eraser::kResume
   bool dry_run = false;
+  std::string about = {};  // only topics about this tenant, see Registry::About(); empty: all
 };
 
 struct Erasure {
@@ -41,7 +42,7 @@ struct Erasure {
 class Eraser : private Uses<Env, Journal> {
  public:
   static constexpr TimeMs kSliceMs = 300;
-  static constexpr size_t kMostErasures = 2 * kMaxStreams;
+  static constexpr size_t kMostErasures = 3 * kMaxStreams;
   // For a caller that keeps no cursor: go on where its last erasure of this filter has stopped.
   static constexpr uint64_t kResume = 0;
 
