@@ -10,8 +10,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/admin/operations/stored.h"
 #include "broker/admin/operations/streams.h"
 #include "broker/admin/operations/users.h"
+#include "broker/session/connector_ids.h"
 #include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/publish_wait.h"
 #include "cmd/skeinmqctl/question.h"
@@ -111,7 +113,8 @@ class Decommissioning {
     for (const auto& [client_id, messages] : data.sessions) {
       if (!Exists<ops::DeleteSession>({client_id}).has_value()) return std::nullopt;
     }
-    if (!TakePending(WithdrawAllPending(node_, query(), /*force=*/true), &data))
+    if (!TakePending(WithdrawAllPending(node_, query(), /*force=*/true), &data) ||
+        !DropHeldLetters(&data.pending))
       return std::nullopt;
     const std::optional<uint64_t> retained = DeleteAllRetained(node_, filter_);
     if (!retained || !EraseHistory(/*dry_run=*/false, &data) || !node_.Ask<ops::ScrubDisks>())
@@ -139,7 +142,34 @@ class Decommissioning {
   }
 
  private:
-  ops::PendingQuery query() const { return {"", filter_, ""}; }
+  ops::PendingQuery query() const {
+    ops::PendingQuery query{.filter = filter_, .all_queues = true, .scheduled_by_user = user_};
+    for (const std::string& id : line_.clients)
+      query.scheduled_by.push_back(node_.tenant.ClientId(id));
+    return query;
+  }
+
+  // A running connector has been sent its oldest dead letters, so only it can remove those.
+  bool DropHeldLetters(ops::Pending* pending) {
+    for (const auto& [queue, messages] : pending->held.value_or(ops::Map<uint64_t>())) {
+      if (!session::IsConnectorId(queue) || !session::KeepsDeadLetters(queue)) continue;
+      ops::ListDeadLetters::Parameters asked;
+      asked.name = session::PartitionKey(queue).substr(session::kConnectorIdPrefix.size());
+      asked.filter = filter_;
+      const auto letters =
+          AskPages<ops::ListDeadLetters>(node_, asked, &ops::DeadLetters::messages, {.all = true});
+      if (!letters) return false;
+      for (const ops::DeadLetter& letter : letters->messages) {
+        if (!node_.Ask<ops::DeleteDeadLetters>(
+                {{{asked.name}, {letter.letter_id.value_or(letter.id)}}}))
+          return false;
+        ++pending->withdrawn;
+      }
+      pending->held->erase(queue);
+    }
+    if (pending->held && pending->held->empty()) pending->held.reset();
+    return true;
+  }
 
   // Makes the request, and returns false for status 404.
   template <class Op>
@@ -228,10 +258,12 @@ int DecommissionDevice(AskedNode& node, const EraseLine& line) {
   if (!erased)
     return node.Fail("the erasure is not complete; repeat the command",
                      static_cast<ExitCode>(node.code));
-  node.Print(EscapeControlsInJson(ops::Encode(*erased)), device.Describe(*erased) + "\nerased");
-  if (erased->pending.waiting == 0 && !erased->pending.delayed && !erased->pending.scheduled)
-    return kExitOk;
-  return node.Fail("some messages were already on their way (" + DescribePending(erased->pending) +
+  const ops::Pending& left = erased->pending;
+  const bool whole = left.waiting == 0 && !left.delayed && !left.scheduled && !left.held;
+  node.Print(EscapeControlsInJson(ops::Encode(*erased)),
+             device.Describe(*erased) + (whole ? "\nerased" : ""));
+  if (whole) return kExitOk;
+  return node.Fail("some messages were already on their way (" + DescribePending(left) +
                    "); repeat the command when they have arrived");
 }
 

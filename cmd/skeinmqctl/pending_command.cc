@@ -75,6 +75,8 @@ std::string WaitingText(const ops::Pending& all) {
   for (const std::string& delayed : DelayedTexts(all))
     absl::StrAppend(&text, "\ndelayed: ", delayed);
   if (all.scheduled) absl::StrAppend(&text, "\nscheduled: ", CountedAs(*all.scheduled, "message"));
+  for (const auto& [queue, messages] : all.held.value_or(ops::Map<uint64_t>()))
+    absl::StrAppend(&text, "\n", CellOf(queue), ": ", CountedAs(messages, "message"));
   return text;
 }
 

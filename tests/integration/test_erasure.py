@@ -6,7 +6,8 @@ import pathlib
 
 import pytest
 from admin_document import api
-from builtin_users import ctl, skeinmqctl, start_node
+from builtin_users import ctl, log_in, skeinmqctl, start_node
+from connectors import wait_for
 from declared_queues import Site
 from definitions import apply, wait_for_catalog
 from deployment import unpack
@@ -14,7 +15,7 @@ from mqtt_client import DEADLINE, Client
 from persistence import LASTING
 from streams import ALL, MESSAGES, READINGS, read, served, since, topic_of, write
 from support.broker import Broker, wait_until
-from tenants import Tenant, back_end, config_of
+from tenants import Tenant, back_end, burst, config_of
 
 pytestmark = pytest.mark.asan
 
@@ -143,3 +144,43 @@ def test_stored_erasures_hold_and_the_owed_scrub_follows(tmp_path: pathlib.Path)
         assert read(reader, 2) == facts["left"]
         wait_until(lambda: "store.scrubbed" in node.log(), 4 * DEADLINE, "the disk is scrubbed")
         assert files_with(topic_of(1).encode(), tmp_path / "a") in ([], [next((tmp_path / "a/db").glob("MANIFEST*")).name])
+
+
+def test_decommissioning_reaches_every_queue_and_what_the_device_has_scheduled(tmp_path: pathlib.Path) -> None:
+    rule = {"type": "republish", "from": ["fleet/+/telemetry"], "publish_to": ["fleet/+/last"]}
+    rules = [{**rule, "name": "last", "select": "SELECT 'fleet/' || level(2) || '/last' AS topic, true AS retain FROM messages"},
+             {**rule, "name": "fails", "select": "SELECT 'elsewhere/' || level(2) AS topic FROM messages"}]
+    with start_node(tmp_path, config_of(connectors=rules, queues=[{"name": "jobs", "from": "fleet/+/telemetry"}])) as node:
+        for name in ("last", "fails"):
+            wait_for(node, name, state="running")
+        ctl(node, "connectors", "pause", "last")
+        wait_for(node, "last", state="paused")
+        for name, payload in (("s1", SECRET), ("s10", b"stays")):
+            user = api(node, "/api/v1/users", "POST", {"name": name, "superuser": True}, status=201)
+            device = log_in(node.devices, name, user["password"], f"id-of-{name}")
+            burst(device, [(f"fleet/{name}/telemetry", payload)] * 70 + [("$delayed/1h/reports", payload)])
+            device.disconnect()
+        back_end(node, "meter").publish("$delayed/1h/reports", SECRET, 1)
+        wait_for(node, "fails", dead_letters=140)
+        decommission = ("decommission", "--user", "s1", "--client", "meter", "--filter", "fleet/s1/#")
+        assert {"scheduled: 2 messages", "$connector/last: 70 messages", "$connector/fails/dead: 70 messages",
+                "$queue/jobs: 70 messages"} <= set(ctl(node, *decommission, "--dry-run").stdout.splitlines())
+        ctl(node, *decommission, "--yes")
+        ctl(node, "connectors", "resume", "last")
+        wait_for(node, "last", queued_messages=0, sent=70)
+        wait_for(node, "fails", dead_letters=70)
+        assert list(back_end(node).retained("fleet/#")) == ["fleet/s10/last"]
+        assert api(node, "/api/v1/queues/jobs/waiting")["total"] == 70
+        assert api(node, "/api/v1/pending", filter="reports")["scheduled"] == 1
+        expect_scrubbed(node, tmp_path / "data")
+
+
+def test_a_deleted_tenants_events_leave_the_streams(tmp_path: pathlib.Path) -> None:
+    audit = {**READINGS, "name": "audit", "from": ["$events/#"]}
+    with start_node(tmp_path, config_of(streams=[audit], presence={"events": True})) as node:
+        served(node, "audit")
+        clients = [Tenant(node, name).join("pump") for name in ("acme", "acme2")]
+        served(node, "audit", messages=len(clients))
+        ctl(node, "tenants", "delete", "acme")
+        topics = [each["topic"] for each in api(node, "/api/v1/streams/audit/messages")["messages"]]
+        assert topics == ["$events/clients/$tenant%2Facme2:pump/connected"]

@@ -25,6 +25,10 @@ struct PendingQuery {
       "tenant's `prefix`, or a filter inside the tenant.");
   SKEIN_FIELD(std::string, prefix, "Only clients whose id begins so.");
   SKEIN_FIELD(std::string, cursor, "`next` of the page before.");
+  SKEIN_FIELD(bool, all_queues,
+              "Also in the queues and dead letters of connectors, rules and declared queues.");
+  SKEIN_FIELD(Texts, scheduled_by, "Also what these client ids have scheduled, on any topic.");
+  SKEIN_FIELD(std::string, scheduled_by_user, "The same for a user.");
 };
 
 struct PendingClient {
@@ -73,6 +77,9 @@ struct Pending : Page, FromAllNodes {
   SKEIN_INHERIT(Page, FromAllNodes);
   SKEIN_FIELD(std::optional<uint64_t>, queued_messages,
               "In the queues of clients; only with `count_messages`.");
+  SKEIN_FIELD(std::optional<Map<uint64_t>>, held,
+              "Messages in the queues that `all_queues` adds, by the queue's client id; absent if "
+              "there are none. After a withdrawal: those that have been sent, so that they stay.");
 
   // Adds the figures and the scheduled messages of another page, or of another node's part.
   void AddFigures(const Pending& other) {
@@ -85,8 +92,8 @@ struct Pending : Page, FromAllNodes {
     if (other.queued_messages)
       queued_messages = queued_messages.value_or(0) + *other.queued_messages;
     if (other.other_topic) other_topic = other.other_topic;
-    for (const auto& [rule, messages] : other.delayed.value_or(Map<uint64_t>()))
-      AddDelayed(rule, messages);
+    AddCounts(other.delayed.value_or(Map<uint64_t>()), &delayed);
+    AddCounts(other.held.value_or(Map<uint64_t>()), &held);
   }
   void AddScheduled(uint64_t messages) {
     if (messages > 0) scheduled = scheduled.value_or(0) + messages;
@@ -96,8 +103,9 @@ struct Pending : Page, FromAllNodes {
     auto& all = scheduled_messages ? *scheduled_messages : scheduled_messages.emplace();
     all.insert(all.end(), rows->begin(), rows->end());
   }
-  void AddDelayed(const std::string& rule, uint64_t messages) {
-    (delayed ? *delayed : delayed.emplace())[rule] += messages;
+  static void AddCounts(const auto& counts, std::optional<Map<uint64_t>>* to) {
+    for (const auto& [name, messages] : counts)
+      (*to ? **to : to->emplace())[name] += messages;
   }
 };
 

@@ -26,8 +26,8 @@ void AddPendingReport(inspect::PendingReport report, ops::Pending* page) {
   page->withdrawn += report.withdrawn;
   page->unread += report.unread;
   if (page->queued_messages) *page->queued_messages += report.messages;
-  for (const auto& [rule, messages] : report.delayed)
-    page->AddDelayed(rule, messages);
+  ops::Pending::AddCounts(report.delayed, &page->delayed);
+  ops::Pending::AddCounts(report.held, &page->held);
   if (!report.other_topic.empty()) page->other_topic = std::move(report.other_topic);
   page->AddScheduled(report.scheduled);
   std::vector<ops::ScheduledMessage> scheduled;
@@ -59,6 +59,9 @@ Result<ops::Pending> ScanOwnQueues(const ApiOptions& api, const ops::PendingQuer
   query.id = asked.id;
   query.filter = asked.filter;
   query.id_prefix = asked.prefix;
+  query.all_queues = asked.all_queues;
+  query.scheduling_clients = asked.scheduled_by;
+  query.scheduling_user = asked.scheduled_by_user;
   query.from = {static_cast<uint32_t>((*places)[node]), (*places)[node + kSequenceMark]};
   uint64_t shard = (*places)[node] >> 32;
   const size_t limit = query.rows;

@@ -28,6 +28,10 @@ struct PendingQuery {
   TimeMs patience_ms = 0;
   PendingPlace from = {};
   bool counts_messages = false;  // instead of clients
+  bool all_queues = false;       // also those of connectors, declared queues and dead letters
+  // Their scheduled messages are selected whatever the topic.
+  std::vector<std::string> scheduling_clients = {};
+  std::string scheduling_user = {};
 };
 
 // A client's oldest message that the query selects.
@@ -56,6 +60,8 @@ struct PendingReport {
   uint64_t messages = 0;  // in the queues of clients, with `counts_messages`
   // Messages by the name of the rule that delays them; after a withdrawal, those that were due.
   std::map<std::string, uint64_t> delayed;
+  // The same for the other queues that `all_queues` adds, by their client ids.
+  std::map<std::string, uint64_t> held;
   uint64_t withdrawn = 0;            // messages
   uint64_t unread = 0;               // sessions that are moving to another node
   std::string other_topic;           // of a message that has the id, but was left out

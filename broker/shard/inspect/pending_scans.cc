@@ -7,6 +7,7 @@
 #include "broker/session/client_hash.h"
 #include "broker/shard/inspect/pending_selection.h"
 #include "broker/shard/queues/connector_holds.h"
+#include "broker/shard/queues/portions.h"
 
 namespace skein::shard::inspect {
 namespace {
@@ -15,8 +16,8 @@ bool MayHavePending(const session::Session& session, const PendingQuery& query) 
   const session::Outbound* const outbound = session.outbound_if_any();
   const bool holds_any = session.has_queued() || (outbound != nullptr && outbound->in_flight() > 0);
   if (!holds_any || !session.recorded()) return false;
-  return session.of_client() ? session.client_id().starts_with(query.id_prefix)
-                             : queues::DelayOf(session) > 0;
+  if (session.of_client()) return session.client_id().starts_with(query.id_prefix);
+  return queues::DelayOf(session) > 0 || (query.all_queues && !session.of_stream);
 }
 
 // An expired message is not sent any more, unless it has been sent before.
@@ -95,8 +96,10 @@ void PendingScans::BeginVisits(Scan* scan) {
     const uint64_t from = std::exchange(scan->next.sequence, 0);
     if (session == nullptr || !MayHavePending(*session, scan->query)) continue;
     Visit& visit = scan->visits.emplace_back();
-    if (!session->of_client())
-      visit.rule = session->client_id().substr(session::kConnectorIdPrefix.size());
+    if (!session->of_client()) {
+      visit.holder = session->client_id();
+      visit.delays = queues::DelayOf(*session) > 0;
+    }
     visit.walk.Reset(*session, std::max(from, jobs::FirstQueued(*session)),
                      session->last_sequence());
     visit.walk.visit = [this, scan, &visit](session::Session* queue, const auto& entry) {
@@ -121,8 +124,8 @@ jobs::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::S
     }
     if (state == State::kWithdrawn || state == State::kNotQueued) return Next::kNext;
   }
-  if (!visit->rule.empty() || scan->query.counts_messages) {
-    ++(visit->rule.empty() ? visit->messages : visit->delayed);
+  if (!visit->holder.empty() || scan->query.counts_messages) {
+    ++visit->messages;
     return Next::kNext;
   }
   visit->row = {session->client_id(),
@@ -138,14 +141,15 @@ jobs::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::S
 // another tenant's.
 bool PendingScans::Selects(Scan* scan, const Visit& visit, const mqtt::Message& message) {
   const PendingQuery& query = scan->query;
-  const bool of_client = visit.rule.empty();
-  const bool in_scope = MatchesFilter(message.topic(), query) &&
-                        (of_client || IsDelayedForPrefix(env_, message.topic(), query));
+  const bool of_client = visit.holder.empty();
+  const std::string_view topic = of_client ? message.topic() : queues::OwnersTopic(message);
+  const bool in_scope =
+      MatchesFilter(topic, query) && (of_client || IsDelayedForPrefix(env_, topic, query));
   if (in_scope && IsMeantById(env_, quota_.rules, message, query)) return true;
-  const bool may_be_meant = of_client ? in_scope
-                                      : IsDelayedForPrefix(env_, message.topic(), query) ||
-                                            env_.tenants.HolderOfTopic(message.topic()).empty();
-  if (may_be_meant) scan->report->other_topic = message.topic();
+  const bool may_be_meant = visit.delays ? IsDelayedForPrefix(env_, topic, query) ||
+                                               env_.tenants.HolderOfTopic(topic).empty()
+                                         : in_scope;
+  if (may_be_meant) scan->report->other_topic = topic;
   return false;
 }
 
@@ -160,8 +164,12 @@ void PendingScans::Report(Visit* visit, Scan* scan) {
   PendingReport& report = *scan->report;
   if (visit->walk.state == jobs::QueueWalk::State::kInterrupted)
     report.unread += sessions_.Find(visit->walk.session) != nullptr ? 1 : 0;
-  if (visit->delayed > 0) report.delayed[visit->rule] += visit->delayed;
-  report.messages += visit->messages;
+  if (visit->holder.empty()) {
+    report.messages += visit->messages;
+  } else if (visit->messages > 0) {
+    (visit->delays ? report.delayed[visit->holder.substr(session::kConnectorIdPrefix.size())]
+                   : report.held[visit->holder]) += visit->messages;
+  }
   if (!visit->row) return;
   ++report.clients;
   report.offline += visit->row->connected ? 0 : 1;

@@ -1,5 +1,5 @@
-// Finds a publish in the queues of a shard's durable clients and of its rules with a `delay`, and
-// withdraws it (docs/adr/0034).
+// Finds a publish in the queues of a shard's durable clients and of its rules with a `delay`, or
+// in all queues, and withdraws it (docs/adr/0034).
 //
 // Purpose: reads each queue that is not empty, since nothing else says who still lacks a message.
 // A scan stops when its time is over, and says where the next one goes on. Thread: confined to the
@@ -44,9 +44,9 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
   struct Visit {
     jobs::QueueWalk walk;
     std::optional<PendingRow> row;
-    std::string rule;       // its name; empty: the queue is a client's
-    uint64_t delayed = 0;   // messages in that rule
-    uint64_t messages = 0;  // see PendingReport
+    std::string holder;     // the queue's client id; empty: the queue is a client's
+    bool delays = false;    // it is that of a rule with a `delay`
+    uint64_t messages = 0;  // that the report counts
     bool moved_on = false;  // it has seen a message
   };
   struct Scan {

@@ -8,6 +8,15 @@
 #include "broker/shard/inspect/pending_selection.h"
 
 namespace skein::shard::inspect {
+namespace {
+
+bool HasScheduled(const mqtt::Origin& publisher, const PendingQuery& query) {
+  return (!publisher.user_name.empty() && publisher.user_name == query.scheduling_user) ||
+         (publisher.known() &&
+          std::ranges::count(query.scheduling_clients, publisher.client_id) > 0);
+}
+
+}  // namespace
 
 Question::Left ScheduledScans::Step(const PendingQuery& query,
                                     const std::shared_ptr<PendingReport>& report) {
@@ -66,8 +75,8 @@ void ScheduledScans::Examine(Scan* scan, schedule::Table* table,
   const std::string_view topic = contents.message.topic;
   const bool has_id = query.id.empty() || query.id == contents.id ||
                       query.id == mqtt::PropertiesOf(*entry.message).correlation_data;
-  if (!rank || !has_id || !MatchesFilter(topic, query) || !IsDelayedForPrefix(env_, topic, query))
-    return;
+  const bool in_scope = MatchesFilter(topic, query) || HasScheduled(entry.message->origin(), query);
+  if (!rank || !has_id || !in_scope || !IsDelayedForPrefix(env_, topic, query)) return;
   if (query.withdraws && !query.id.empty() && !IsInTenantOfQuery(env_, topic, query)) {
     report.other_topic = topic;
   } else if (query.withdraws && !table->publishing.contains(*rank)) {

@@ -57,10 +57,10 @@ TEST(PendingCommandsTest, WithdrawTellsForWhomItIsTooLate) {
 TEST(PendingCommandsTest, WithdrawFailsIfADelayedMessageWasDue) {
   ops::Pending first;
   first.withdrawn = 1;
-  first.AddDelayed("later", 2);
+  first.delayed.emplace()["later"] = 2;
   first.next = "a:1";
   ops::Pending second;
-  second.AddDelayed("later", 1);
+  second.delayed.emplace()["later"] = 1;
   FakeNode node;
   node.Answer<ops::WithdrawPending>({first, second});
   const CommandResult result = node.Run({"pending", "withdraw", "v1"});
