@@ -3,12 +3,13 @@
 #
 # Usage: tests/kubernetes.sh [--ipv6] [--kubeconfig FILE --context NAME --image REPOSITORY:TAG] [PYTEST-ARGUMENTS...]
 #
-#   (no cluster named)   starts one from packaged programs, in namespaces of its own; needs root and micromamba
+#   (no cluster named)   starts one from packaged programs, in namespaces of its own; needs root, micromamba and the history
 #   --kubeconfig ...     uses that cluster and that image. Each scenario makes a namespace and deletes it. $KUBECONFIG is never used.
 #   --ipv6               the cluster that it starts has IPv6 as its primary family, and IPv4 as its second
 #   -k EXPRESSION        selects scenarios; --collect-only lists them; -n 3 runs three at a time
 #
 #   SKEINMQD         this tree's program, with its skeinmqctl and skeinmq-bench beside it; default: the release build
+#   OLDER_SKEINMQD   the program of the last release, with its skeinmqctl beside it; default: built in build/older/
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -71,6 +72,9 @@ fi
 
 export SKEINMQD=${SKEINMQD-$root/build/release/cmd/skeinmqd/skeinmqd}
 [[ -x $SKEINMQD ]] || refuse "there is no $SKEINMQD: build it, or set SKEINMQD"
+# shellcheck source=tests/helm/older.sh
+source "$root/tests/helm/older.sh"
+build_older "$root" 5ea6ad70
 "$python" "$here/images.py" "$SCENARIO_FOLDER/images.tar"
 PATH=$PATH:$programs/bin SCENARIO_IMAGE=localhost/skeinmq:$(sed -n 's/^version: //p' "$root/helm/skeinmq/Chart.yaml") \
   "$here/machine.sh" "$SCENARIO_FOLDER" "$python" "$here/cluster.py" "${scenarios[@]}"

@@ -60,10 +60,11 @@ def main(target):
         (archive := work / "archive").mkdir()
         tools_root(work / "tools")
         manifest = [add(archive, work / "tools", TOOLS, [SANDBOX, *others])]
-        version = yaml.safe_load((ROOT / "helm/skeinmq/Chart.yaml").read_text())["version"]
-        if os.environ.get("SKEINMQD"):
-            broker_root(work / version, os.environ["SKEINMQD"])
-            manifest.append(add(archive, work / version, BROKER, [f"localhost/skeinmq:{version}"]))
+        for source, program in ((ROOT, "SKEINMQD"), (os.environ.get("OLDER_SOURCE"), "OLDER_SKEINMQD")):
+            if os.environ.get(program):
+                version = yaml.safe_load(pathlib.Path(source, "helm/skeinmq/Chart.yaml").read_text())["version"]
+                broker_root(work / version, os.environ[program])
+                manifest.append(add(archive, work / version, BROKER, [f"localhost/skeinmq:{version}"]))
         (archive / "manifest.json").write_text(json.dumps(manifest))
         subprocess.run(["tar", "-C", archive, "-cf", target, *os.listdir(archive)], check=True)
 

@@ -1,24 +1,19 @@
 """Upgrades, rollbacks, and changes that must restart nothing."""
 
 import json
+import os
+import pathlib
 import re
 import shlex
-import subprocess
 import time
 
 import faults
 import mqtt_wire as wire
-from api import ROOT, needs_machine, until
+from api import needs_machine, until
 from mqtt_client import Client
 from release import CHART, NAME, is_ready
 
 TYPO = "config.limits.max_inflite=3"
-
-
-def chart_of(commit, folder):
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, "helm/skeinmq"])
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return folder / "helm/skeinmq"
 
 
 def lets_in(release, user, password):
@@ -63,12 +58,26 @@ def test_a_deleted_pod_takes_new_clients_during_its_delay(release):
     release.finish()
 
 
-def test_the_printed_rollback_leads_back_to_the_chart_of_the_last_release(release):
-    release.start(chart=chart_of("5ea6ad70", release.folder))
-    notes = release.upgrade()
+@needs_machine
+def test_the_last_release_is_upgraded_rolled_back_and_finalized(release):
+    def running():
+        release.settle()
+        programs = {release.kubectl("exec", f"{NAME}-{number}", "-c", "skeinmq", "--", "skeinmqd", "--version").split()[1]
+                    for number in release.pods()}
+        return programs, {release.status(f"{NAME}-{number}")["cluster_version"] for number in release.pods()}
+
+    tag = release.values["image"]["tag"]
+    release.start("image.tag=0.2.0", chart=pathlib.Path(os.environ["OLDER_SOURCE"], "helm/skeinmq"))
+    assert running() == ({"0.2.0"}, {5})
+    notes = release.upgrade(f"image.tag={tag}")
     assert "rollback mq 1 " in notes and "cluster finalize" in notes
-    release.settle()
+    assert running() == ({tag}, {5})
     release.helm("rollback", "mq", 1)
+    assert running() == ({"0.2.0"}, {5})
+    release.upgrade(f"image.tag={tag}")
+    assert running() == ({tag}, {5})
+    release.skeinmqctl(0, "cluster", "finalize")
+    until(lambda: running() == ({tag}, {6}), "all nodes have the new cluster version")
     assert release.finish()["alerts"] == []
 
 
