@@ -46,6 +46,7 @@ TEST(DefinitionCommandsTest, ListNamesErrorsAndNodesThatLag) {
 
 void AnswerWithoutUsers(FakeNode* node, uint32_t cluster_version = 5) {
   node->Answer<ops::GetCluster>({ops::Cluster{.cluster_version = cluster_version}});
+  node->Answer<ops::ListConnectors>({ops::Connectors{}});
   node->Answer<ops::ListQueues>({ops::WorkQueues{}});
   node->Answer<ops::ListRoles>({ops::Roles{}});
   node->Answer<ops::ListUsers>({ops::Users{}});
