@@ -69,3 +69,6 @@ def read_and_replay(cluster, node):
             query = {"into": "queue/refill", **({"since": "earliest"} if method == "POST" else {})}
             api(each, REPLAYS, method, **query)
             api(each, REPLAYS, method, status=repeated, **query)
+        assert api(each, "/api/v1/streams/readings/readers")["readers"] == []
+    assert api(node, MESSAGES, "DELETE", filter="#")["messages"] == 3
+    api(node, "/api/v1/scrub", "POST")

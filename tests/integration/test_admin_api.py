@@ -463,7 +463,8 @@ def test_tenants(cluster, node):
     made = api(node, "/api/v1/tenants/acme/tokens", "POST", {"note": "portal"}, status=201)
     for each in cluster.nodes.values():
         assert api(each, "/api/v1/users", token=made["token"])["users"] == []
-        api(each, "/api/v1/tenants", token=made["token"], status=403)
+        assert [row["name"] for row in api(each, "/api/v1/tenants", token=made["token"])["tenants"]] == ["acme"]
+        api(each, "/api/v1/cluster", token=made["token"], status=403)
     assert [row["id"] for row in api(cluster.nodes["a"], "/api/v1/tenants/acme/tokens")["tokens"]] == [made["id"]]
     api(node, f"/api/v1/tenants/acme/tokens/{made['id']}", "DELETE")
     for each in cluster.nodes.values():
@@ -487,6 +488,7 @@ def test_a_stream(cluster, node):
 def test_a_publish_that_waits_for_nobody(node):
     assert [api(node, "/api/v1/pending", method, id="none")["waiting"] for method in ("GET", "DELETE")] == [0, 0]
     assert all(row["outcomes"] == {} for row in api(node, "/api/v1/receipt-counts", id="none", topic="a")["nodes"])
+    assert api(node, "/api/v1/outcomes", id="none")["counts"] == {}
 
 
 def test_all_that_is_documented_was_asked():

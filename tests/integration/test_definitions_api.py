@@ -54,7 +54,7 @@ def test_diff_apply_export_and_prune(site, tmp_path):
     shown = site.control("diff", "-f", file, "--owner", "git", code=1)
     assert [line[0] + line[-2:] for line in shown.splitlines() if line[0] in "+-"] == ["-80", "+90"]
     apply(site.running, {"stamps": [{"name": "mine", "topics": ["a"]}]})
-    assert "holds 1 messages" in site.control("apply", "-f", file, "--owner", "git", "--prune", code=3)
+    assert "holds 1 message or dead letter" in site.control("apply", "-f", file, "--owner", "git", "--prune", code=3)
     site.control("apply", "-f", file, "--owner", "git", "--prune", "--force")
     assert set(listed(site.running)) == {"connectors/hot-plant", "stamps/mine"}
     site.running.wait_log("definitions.changed", "action=delete definition=queues/jobs-plant")
@@ -114,7 +114,7 @@ def test_a_recreated_connector_inherits_no_backlog(site, server):
     api(site.running, path, "PUT", HOOK)
     site.control("definitions", "pause", "connectors", "hook")
     site.guest().publish("orders/old", b"old", 1)
-    assert "holds 1 messages" in api(site.running, path, "DELETE", status=409)["error"]
+    assert "holds 1 message or dead letter" in api(site.running, path, "DELETE", status=409)["error"]
     api(site.running, path, "DELETE", force=True)
     api(site.running, path, "PUT", HOOK)
     site.guest().publish("orders/new", b"new", 1)
@@ -210,6 +210,7 @@ def test_a_backup_has_the_definitions_and_no_secret(site, tmp_path):
     ctl("restore", "--from", tmp_path / "one", "--node", "skeinmq-0", "--data-dir", site.data_dir)
     site.start()
     expect_each_kind([site.guest()], site.join("backend"), "plant")
+    before["checks/short-plant"]["failures"] = 1  # by the line above
     assert listed(site.running) == before
 
 
