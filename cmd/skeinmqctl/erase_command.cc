@@ -15,6 +15,7 @@
 #include "broker/admin/operations/users.h"
 #include "broker/session/connector_ids.h"
 #include "cmd/skeinmqctl/lists.h"
+#include "cmd/skeinmqctl/message_lists.h"
 #include "cmd/skeinmqctl/publish_wait.h"
 #include "cmd/skeinmqctl/question.h"
 #include "cmd/skeinmqctl/stored_commands.h"
