@@ -5,7 +5,7 @@
 #
 #   (nothing)        the gate, which must pass before a merge: --quick, then --rest
 #   --quick          unit tests, fuzz corpora, tidy and conformance
-#   --rest           lint of what has changed since the last full run, and process tests within a budget
+#   --rest           lint of what has changed since the lane `lint` passed, and process tests within a budget
 #   --all            the full run: every lane, on the last commit. It goes on after an interruption; needs root, history and micromamba
 #   --lane NAME      one lane of the full run, in this tree (docs/internals/development.md)
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
@@ -153,7 +153,7 @@ run_lint() { # LINT-ARGUMENTS...
 # Without the history, all new files count as changed.
 lint_changes() {
   local changed paths
-  changed=$("$python" "$root/tests/ci/changes.py") || changed=.
+  changed=$("$python" "$root/tests/ci/changes.py" lint) || changed=.
   [[ -n $changed ]] || return 0
   mapfile -t paths <<<"$changed"
   run_lint "${paths[@]/#/$root/}"

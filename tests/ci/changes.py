@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Prints the files that have changed since the commit in .ci/last-full-run, committed or not, the latest change first.
+"""Prints the files that have changed since a lane of the full run last passed, committed or not, the latest change first.
 
-Exits with 1 if git does not know that commit, as in a shallow clone or a source archive.
+Usage: tests/ci/changes.py LANE
+
+Exits with 1 if git does not know the commit that .ci/last-full-run names, as in a shallow clone or a source archive.
 """
 
 import pathlib
@@ -17,9 +19,15 @@ def git(*arguments: str) -> list[str] | None:
     return [name for name in done.stdout.split("\0") if name] if done.returncode == 0 else None
 
 
-def changed_files() -> list[str] | None:
+def last_passed(lane: str) -> str:
+    """The lane's own commit if it has passed in a full run that is not finished, else that of the last whole run."""
+    whole, *lines = (ROOT / ".ci/last-full-run").read_text(encoding="utf-8").splitlines()
+    return next((line.split()[1] for line in lines if line.startswith(f"{lane} ")), whole)
+
+
+def changed_files(lane: str) -> list[str] | None:
     """Paths below the root. Deleted files are left out."""
-    base = (ROOT / ".ci/last-full-run").read_text(encoding="utf-8").split()[0]
+    base = last_passed(lane)
     changed = git("diff", "-z", "--name-only", "--diff-filter=d", base, "--")
     if changed is None:
         return None
@@ -31,7 +39,7 @@ def changed_files() -> list[str] | None:
 
 
 if __name__ == "__main__":
-    names = changed_files()
+    names = changed_files(sys.argv[1])
     if names is None:
         sys.exit("changes.py: git does not know the commit in .ci/last-full-run")
     sys.stdout.writelines(f"{name}\n" for name in names)

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Runs the gate's process tests within a budget of time. tests/run.sh calls it.
 
-First comes the core (core.list), which always runs to its end. Then come the test files that have changed since the last full run, and
-then the other files, in an order that follows from the committed source. Outside the core no test starts after the budget is spent, so
-new tests change which tests run, and not how long that takes. The clock decides no test's result.
+First comes the core (core.list), which always runs to its end. Then come the test files that have changed since the lane `integration`
+last passed, and then the other files, in an order that follows from the committed source. Outside the core no test starts after the
+budget is spent, so new tests change which tests run, and not how long that takes. The clock decides no test's result.
 """
 
 import argparse
@@ -54,7 +54,7 @@ def plan() -> list[Job]:
         if line and not line.startswith("#"):
             core[line.partition("::")[0]].append(line)
     files = sorted(path.relative_to(ROOT).as_posix() for folder in SUITES for path in (ROOT / folder).rglob("test_*.py"))
-    changed = [name for name in changed_files() or [] if name in files]
+    changed = [name for name in changed_files("integration") or [] if name in files]
     # Documents are no part of the seed: a run before their last edit and the merge's run have the same order.
     random.Random(str(git("ls-tree", "-z", "HEAD", "broker", "cluster", "cmd", "helm", "proto", "storage", "tests"))).shuffle(files)
     return [*(Job("core", file, tuple(tests)) for file, tests in core.items()),

@@ -170,3 +170,16 @@ def test_a_lane_that_passed_on_another_branch_runs_again(repository):
     repository.run("git", "reset", "--hard", repository.head)
     repository.write(".ci/last-full-run", record)
     assert repository.full_run() == (True, ["one second", "two second", "three second"], repository.head)
+
+
+def test_changes_count_from_the_commit_on_which_the_lane_has_passed(repository):
+    def changes(lane):
+        return set(repository.run(sys.executable, "tests/ci/changes.py", lane).stdout.split()) - {".ci/last-full-run", "source"}
+
+    repository.write("before.cc", "")
+    repository.commit("before")
+    repository.full_run(FAILING="two")
+    repository.write("after.cc", "")
+    repository.commit("after")
+    assert changes("one") == {"after.cc"}
+    assert changes("two") == {"before.cc", "after.cc"}
