@@ -112,6 +112,7 @@ def test_the_old_connection_at_an_isolated_node_ends():
         with contextlib.closing(old.handshake("twice", keep_alive=0)), contextlib.closing(new):
             with cut(VICTIM, PEERS)(nodes):
                 new.handshake("twice", keep_alive=0)
+                stores.wait_evicted(nodes, VICTIM)  # after a shorter cut, TCP's back-off can evict it when all seems settled
             last = old.receive()
             assert last is None or last.kind == DISCONNECT
             new.send(pingreq())
