@@ -30,8 +30,8 @@ class Release:
     def helm(self, verb, *arguments, code=0):
         return self.api.run(self.program, verb, self.name, *arguments, code=code)
 
-    def deploy(self, *arguments, chart=CHART):
-        return self.helm("upgrade", chart, "--install", "--no-hooks", *arguments)
+    def deploy(self, *arguments):
+        return self.helm("upgrade", CHART, "--install", "--no-hooks", *arguments)
 
     def scale(self, replicas):
         """Through the same subresource as an autoscaler."""
@@ -68,8 +68,8 @@ def test_no_rollback_changes_the_number_of_an_autoscaler(release):
 
 
 @with_both
-def test_a_release_that_once_had_a_number_goes_back_by_the_printed_upgrade(release, released_chart, tmp_path):
-    release.deploy(chart=released_chart)
+def test_a_release_that_once_had_a_number_goes_back_by_the_printed_upgrade(release, tmp_path):
+    release.deploy()
     release.deploy(AUTOSCALED)
     before = release.spec()
     assert before["replicas"] == 3
