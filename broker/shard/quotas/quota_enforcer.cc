@@ -30,15 +30,22 @@ struct Most {
   uint64_t bytes = 0;           // the maximum among users with a queue to cut or cap
   uint64_t dropping_bytes = 0;  // the maximum among all users
   uint64_t any_bytes = 0;       // the same, of queues of both kinds
-  bool refuses = false;         // the heaviest user's largest queue refuses
+  bool refuses = false;         // MostlyRefuses(), of the heaviest user
 };
+
+// Many small queues that can be cut outweigh one that refuses. Otherwise they would fill the room
+// that is kept for other users.
+bool MostlyRefuses(const UserHolding& user) {
+  return user.refusing.largest > user.dropping.largest &&
+         (user.dropping.largest == 0 || user.refusing.bytes > user.dropping.bytes);
+}
 
 Most MostOf(const Holdings& node) {
   Most most;
   for (const auto& [user, holding] : node.users) {
     most.dropping_bytes = std::max(most.dropping_bytes, holding.dropping.bytes);
     most.any_bytes = std::max(most.any_bytes, holding.bytes());
-    const bool refuses = holding.refusing.largest > holding.dropping.largest;
+    const bool refuses = MostlyRefuses(holding);
     if (!refuses && holding.dropping.largest == 0) continue;
     if (std::pair(holding.bytes(), refuses) <= std::pair(most.bytes, most.refuses)) continue;
     most.bytes = holding.bytes();
@@ -239,8 +246,8 @@ void QuotaEnforcer::Report() {
   phase_ = Phase::kAwaitResult;
 }
 
-// If the largest queue drops, cutting it frees the room. If it refuses, no other queue loses what
-// it has, and the smaller queues of both kinds share the room that is left.
+// If the heaviest user's queues drop, cutting them frees the room. If they mostly refuse, no queue
+// loses what it has, and the smaller queues of both kinds share the room that is left.
 void QuotaEnforcer::Choose(const Holdings& node) {
   constexpr double kAbout = 0.875;  // a sixteenth less than the largest, of both queues and users
   const Most most = MostOf(node);

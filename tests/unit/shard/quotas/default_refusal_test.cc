@@ -80,6 +80,27 @@ TEST_P(DefaultRefusalTest, AQueueThatDropsLosesNothingForALargerOneThatRefuses) 
   EXPECT_EQ(scene.Drain("viewer"), shown);
 }
 
+TEST_P(DefaultRefusalTest, AUsersQueueThatRefusesDoesNotShieldItsManySmallOnesThatDrop) {
+  NodeOptions options = Options();
+  options.queue_rules = {{.client_id = "viewer*", .when_full = WhenFull::kDrop}};
+  QueueScene scene(options);
+  scene.Away({"viewer-quiet", "quiet", Last(), "quiet"});
+  scene.Away({"kept", "kept", 0, "busy"});
+  std::vector<int> quiet = scene.Publish({"quiet", 40});
+  const std::vector<int> kept = scene.Publish({"kept", 30});
+  for (int i = 0; i < 70; ++i) {
+    const std::string name = "viewer" + std::to_string(i) + "-";
+    scene.Away({name, name, static_cast<ShardId>(i % GetParam()), "busy"});
+    scene.Publish({name, 20});
+  }
+  Wait(&scene, 6);
+  for (const int number : scene.Publish({"quiet", 3}))
+    quiet.push_back(number);
+  EXPECT_EQ(quiet.size(), 43U);
+  EXPECT_EQ(scene.Drain("viewer-quiet"), quiet);
+  EXPECT_EQ(scene.Drain("kept"), kept);
+}
+
 TEST_P(DefaultRefusalTest, OtherFullQueuesFlowSoonAfterOneIsRemoved) {
   QueueScene scene(Options());
   scene.Away({"retired", "retired", Last()});
