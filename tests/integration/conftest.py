@@ -14,8 +14,8 @@ sys.path.append(str(HERE.parent / "conformance"))  # the raw client: mqtt_client
 sys.path.append(str(HERE.parent / "cluster"))  # network namespaces: network
 sys.path.append(str(HERE.parent / "compat"))  # what earlier releases stored: deployment, stored
 os.environ.setdefault("CONFORMANCE_DEADLINE", os.environ.get("INTEGRATION_PATIENCE", "60"))
-pytest.register_assert_rewrite("admin_client", "catalog_entries", "fixed_cluster", "mqtt_client", "offline_commands", "persistence",
-                               "queue_sites", "resumed_sessions", "stored", "stored_version3")
+pytest.register_assert_rewrite("admin_client", "busy_logins", "catalog_entries", "fixed_cluster", "mqtt_client", "offline_commands",
+                               "persistence", "queue_sites", "resumed_sessions", "stored", "stored_version3")
 
 import client_driver  # noqa: E402  (the paths above are needed first)
 from persistence import Node  # noqa: E402
