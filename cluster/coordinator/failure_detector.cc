@@ -5,7 +5,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cluster/coordinator/link_losses.h"
 
 namespace skein::cluster {
 namespace {
@@ -185,7 +184,7 @@ TimeMs FailureDetector::YieldDelay(const ClusterState& state,
   }
   if (unlinked.size() == 1) {
     // The end whose other links lose packets is the likely cause.
-    const LinkLosses losses(self_, links_, state);
+    const LinkLosses losses = Losses(state);
     const bool ours = losses.Without(unlinked.front()->number) >= LossMeter::kDoubt;
     const bool theirs = losses.Without(self_) >= LossMeter::kDoubt;
     if (ours != theirs) return ours ? kWorstPlacedMs : kLowerNumberMs;
@@ -219,6 +218,21 @@ std::string FailureDetector::WhyYield(const ClusterState& state) const {
     return {};
   return absl::StrCat("it had no link for ", now_ - since, " ms to ", absl::StrJoin(names, ", "),
                       names.size() == 1 ? ", which is alive" : ", which are alive");
+}
+
+LinkLosses FailureDetector::Losses(const ClusterState& state) const {
+  const Links heard = HeardMembers(state);
+  std::vector<LinkLosses::Ends> silent;
+  for (const auto& [name, node] : state.nodes) {
+    if (!node.counted() || node.number == self_) continue;
+    if (state.Find(self_)->counted() && !Hears(LinkTo(node.number)))
+      silent.emplace_back(std::minmax(self_, node.number));
+    for (const PeerLink* const peer : heard) {
+      if (peer->node != node.number && !absl::c_linear_search(peer->hears, node.number))
+        silent.emplace_back(std::minmax(peer->node, node.number));
+    }
+  }
+  return {self_, links_, state, silent};
 }
 
 std::string FailureDetector::WhyLags(shard::NodeNumber node) const {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cluster/coordinator/cluster_state.h"
+#include "cluster/coordinator/link_losses.h"
 #include "cluster/link/peer_net.h"
 
 namespace skein::cluster {
@@ -38,6 +39,8 @@ class FailureDetector {
   std::string WhyYield(const ClusterState& state) const;
   // The evidence that a linked peer does not keep up as a copy; empty: there is none.
   std::string WhyLags(shard::NodeNumber node) const;
+  // `state` must outlive the result.
+  LinkLosses Losses(const ClusterState& state) const;
 
   const std::vector<PeerLink>& links() const { return links_; }
   // Down and never heard if the node is not known.

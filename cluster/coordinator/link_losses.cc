@@ -10,7 +10,7 @@ namespace skein::cluster {
 using shard::NodeNumber;
 
 LinkLosses::LinkLosses(NodeNumber self, const std::vector<PeerLink>& links,
-                       const ClusterState& state)
+                       const ClusterState& state, const std::vector<Ends>& silent)
     : state_(state) {
   const auto counts = [&](NodeNumber node) {
     return node == self || (state.Find(node) != nullptr && state.Find(node)->counted());
@@ -33,6 +33,9 @@ LinkLosses::LinkLosses(NodeNumber self, const std::vector<PeerLink>& links,
       add_clog(link.node, to, link.up ? clog : Clog::kNone);
   }
   AddClogs();
+  // Heavy loss can silence a link before a segment is counted, so silence must not pass for health.
+  for (const Ends& ends : silent)
+    evidence_[ends] = std::max(evidence_[ends], LossMeter::kDoubt);
 }
 
 // One dead connection clogs one link only, so with a second link there is no need to wait longer.

@@ -18,8 +18,11 @@ namespace skein::cluster {
 
 class LinkLosses {
  public:
-  // `state` must outlive this object.
-  LinkLosses(shard::NodeNumber self, const std::vector<PeerLink>& links, const ClusterState& state);
+  using Ends = std::pair<shard::NodeNumber, shard::NodeNumber>;  // the lower number first
+
+  // `state` must outlive this object. silent: the links between members that carry nothing.
+  LinkLosses(shard::NodeNumber self, const std::vector<PeerLink>& links, const ClusterState& state,
+             const std::vector<Ends>& silent);
 
   // Returns the highest evidence of loss among the links that do not involve `node`.
   int Without(shard::NodeNumber node) const;
@@ -35,8 +38,6 @@ class LinkLosses {
   std::string Describe(shard::NodeNumber node) const;
 
  private:
-  using Ends = std::pair<shard::NodeNumber, shard::NodeNumber>;  // the lower number first
-
   void AddClogs();
 
   const ClusterState& state_;

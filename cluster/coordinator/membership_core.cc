@@ -202,8 +202,7 @@ void MembershipCore::StepServing() {
 }
 
 void MembershipCore::ProbeLinks() {
-  for (const NodeNumber peer :
-       LinkLosses(self_, detector_.links(), state_).FindPeersToProbe(self_)) {
+  for (const NodeNumber peer : detector_.Losses(state_).FindPeersToProbe(self_)) {
     NotifyShards(shard::LinkProbe{peer});
     probe_at_ = now_ + options_.evict_ms;
   }
@@ -283,7 +282,7 @@ std::string MembershipCore::Unfitness() const {
 }
 
 std::string MembershipCore::WhyLossy(NodeNumber node, const ClusterState& state) const {
-  const LinkLosses losses(self_, detector_.links(), state);
+  const LinkLosses losses = detector_.Losses(state);
   return losses.FindCulprit() == node && IsDispensable(node, state) ? losses.Describe(node) : "";
 }
 
@@ -298,7 +297,7 @@ std::string MembershipCore::WhyNotJoin(const ClusterState& state) const {
   if (const NodeEntry* const peer = detector_.FindUnlinked(state))
     return absl::StrCat("it has no link to ", state.NameOf(peer->number));
   const bool needed = state.nodes.at(options_.node).counted() || rows_.counts().needed > 0;
-  const std::string loss = LinkLosses(self_, detector_.links(), state).Describe(self_);
+  const std::string loss = detector_.Losses(state).Describe(self_);
   if (!needed && !loss.empty()) return loss;
   return needed || detector_.FindUnlinked(state, probation_.ms()) == nullptr
              ? ""
@@ -440,7 +439,7 @@ void MembershipCore::WishEvictions(ClusterState* state) {
     if (!node.counted() || node.number == self_) continue;
     std::string why = WhyLossy(node.number, *state);
     // If this node's own links are bad, healthy peers seem to lag.
-    if (why.empty() && LinkLosses(self_, detector_.links(), *state).FindCulprit() != self_)
+    if (why.empty() && detector_.Losses(*state).FindCulprit() != self_)
       why = detector_.WhyLags(node.number);
     if (!why.empty() && IsDispensable(node.number, *state)) node.SetAway(wall_, std::move(why));
   }

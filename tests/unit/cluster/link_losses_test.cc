@@ -46,7 +46,7 @@ class LinkLossesTest : public testing::Test {
   void Says(shard::NodeNumber from, shard::NodeNumber to, int evidence) {
     (from == 0 ? links_[to - 1].loss : links_[from - 1].losses[to]) = evidence;
   }
-  LinkLosses Losses() const { return {0, links_, state_}; }
+  LinkLosses Losses() const { return {0, links_, state_, {}}; }
 
   ClusterState state_;
   std::vector<PeerLink> links_;

@@ -102,6 +102,33 @@ TEST_F(MembershipCoreTest, ANodeWhoseDiskHangsStaysOutUntilTheDiskAnswers) {
   EXPECT_EQ(core_->evictions(), 1u);
 }
 
+// Only the link between b and c is proved lossy. In a tie c would go, and b would keep last copies.
+TEST_F(MembershipCoreTest, OfALossyLinkTheEndWhoseOtherLinkIsSilentGoes) {
+  links_[0].hears = {0, 2};
+  links_[1].hears = {0, 1};
+  Start();
+  Pass(1'000);
+  links_[0].up = false;
+  links_[1].losses[1] = LossMeter::kProof;
+  Pass(100);
+  EXPECT_FALSE(IsMember("b"));
+  EXPECT_TRUE(IsMember("c"));
+}
+
+TEST_F(MembershipCoreTest, ANodeDoesNotStepAsideForALossyPeerThatAThirdDoesNotHear) {
+  state_.nodes["a"].number = 2;  // it would lose a tie
+  state_.nodes["c"].number = links_[1].node = 0;
+  links_[0].hears = {0, 2};
+  links_[1].hears = {1, 2};
+  Start();
+  Pass(1'000);
+  links_[1].hears = {2};
+  links_[0].loss = LossMeter::kProof;
+  Pass(100);
+  EXPECT_TRUE(IsMember("a"));
+  EXPECT_FALSE(IsMember("b"));
+}
+
 TEST_F(MembershipCoreTest, TheShardsHearOfAPlannedStopWhileItsNodeIsStillAMember) {
   Start();
   Pass(100);
