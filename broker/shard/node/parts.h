@@ -277,7 +277,9 @@ class Parts {
                          &routes_.replica(),
                          &jobs_.ended(),
                          &lifecycle_,
-                         [this](Tally* memory) {
+                         [this](Holdings* holdings) {
+                           Tally* const memory = &holdings->of(Resource::kMemory);
+                           schedule_.room().Weigh(holdings);
                            jobs_.ended().WeighUnstored(memory);
                            clients_.relays().Weigh(memory);
                            streams_.readers().Weigh(memory);

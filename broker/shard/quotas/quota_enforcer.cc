@@ -54,6 +54,12 @@ Most MostOf(const Holdings& node) {
   return most;
 }
 
+// Whether the user's dropping queues are cut. Nobody's are while a user whose messages are all in
+// flight holds more.
+bool GivesWay(const UserHolding& user, const Most& most) {
+  return !MostlyRefuses(user) && IsAbout(user.bytes(), std::max(most.bytes, most.dropping_bytes));
+}
+
 // A queue's size relative to the largest queue of its user, times that user's relative to `most`.
 double RelativeSize(uint64_t bytes, const UserHolding& user, uint64_t most) {
   const auto ratio = [](uint64_t part, uint64_t whole) {
@@ -264,10 +270,10 @@ void QuotaEnforcer::Choose(const Holdings& node) {
     const bool large = RelativeSize(queue.bytes, user, most.any_bytes) >= full_from;
     const bool stays = queue.refuses || most.refuses;
     if (stays) SetFull(queue, queue.can_be_cut && large);
-    return stays || !queue.can_be_cut || !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
+    return stays || !queue.can_be_cut || !GivesWay(user, most) ||
            !IsAbout(queue.bytes, user.dropping.largest);
   });
-  LiftCapsOfLesserUsers(node, most.refuses ? 0 : most.dropping_bytes);
+  LiftCapsOfLesserUsers(node);
   std::stable_sort(queues_.begin(), queues_.end(),
                    [](const Queue& a, const Queue& b) { return a.bytes < b.bytes; });
   holdings_ = {};
@@ -290,12 +296,13 @@ void QuotaEnforcer::SetFull(const Queue& queue, bool full) {
   }
 }
 
-void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
+void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node) {
+  const Most most = MostOf(node);
   std::erase_if(capped_, [&](const SessionRef& ref) {
     Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
     const UserHolding user = HoldingOf(UserOf(*session), holdings_, node);
-    if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return !HasCap(*session);
+    if (most.refuses || Refuses(*session) || GivesWay(user, most)) return !HasCap(*session);
     LiftCap(*session);
     return true;
   });

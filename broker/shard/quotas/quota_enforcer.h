@@ -112,7 +112,7 @@ class QuotaEnforcer final : public Module,
   void Choose(const Holdings& node);
   // Gives a queue a cap at about its size, or takes its cap away.
   void SetFull(const Queue& queue, bool full);
-  void LiftCapsOfLesserUsers(const Holdings& node, uint64_t most);
+  void LiftCapsOfLesserUsers(const Holdings& node);
   void EvictSome(const Holdings& node, uint64_t most);
   bool CutSome();
   // Returns an estimate of the bytes that the cut frees.

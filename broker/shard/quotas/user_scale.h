@@ -17,15 +17,15 @@ class UserScale : private Uses<Env, ConnectionTable, SessionTable, SubscriptionT
  public:
   static constexpr TimeMs kEveryMs = 250;
 
-  // Adds the memory that users hold without a session on this shard.
-  using WeighRest = std::function<void(Tally* memory)>;
+  // Adds what users hold without a session on this shard.
+  using WeighRest = std::function<void(Holdings*)>;
 
   UserScale(Uses uses, WeighRest rest) : Uses(uses), rest_(std::move(rest)) {}
 
   // Returns when a round is due, or kNever if no bound is near. takes_ms: a round's duration.
   TimeMs DueAt(TimeMs takes_ms) const;
   void Weigh(const session::Session& session, UserKey user, Holdings* holdings) const;
-  void WeighWithoutSessions(Holdings* holdings) const { rest_(&holdings->of(Resource::kMemory)); }
+  void WeighWithoutSessions(Holdings* holdings) const { rest_(holdings); }
   // Updates the HeavyUsers from the sum of all shards.
   void Judge(const Holdings& node);
 

@@ -54,6 +54,14 @@ void Room::Release(Account* account, uint64_t cost) {
   if (account->held.messages == 0) accounts_.erase(accounts_.find(account->holder));
 }
 
+void Room::Weigh(Holdings* holdings) const {
+  for (const auto& [holder, account] : accounts_) {
+    const UserKey user = KeyOfUser(holder);
+    holdings->users[user].refusing.bytes += account.held.bytes;
+    holdings->of(Resource::kMemory).Add(user, account.held.messages * kMemoryBytes);
+  }
+}
+
 const Room::Account* Room::Find(std::string_view holder) const {
   const auto found = accounts_.find(holder);
   return found == accounts_.end() ? nullptr : &found->second;

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "broker/shard/kernel/services.h"
+#include "broker/shard/topology/holdings.h"
 
 namespace skein::shard::schedule {
 
@@ -39,6 +40,8 @@ class Room : private Uses<Env, Quota> {
   std::optional<LimitHit> Judge(std::string_view holder, Amount more);
   Account* Charge(std::string_view holder, uint64_t cost);
   void Release(Account* account, uint64_t cost);
+  // Adds each holder's bytes and memory to its user.
+  void Weigh(Holdings* holdings) const;
 
   const Amount& held() const { return held_; }
   // Returns null if the holder has no message.

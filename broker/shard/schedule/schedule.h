@@ -62,6 +62,7 @@ class Schedule final : public Module,
     tables_.ForEach([&](session::PartitionId, const std::shared_ptr<Table>& each) { visit(each); });
   }
   void UpdateGauges() const;
+  const Room& room() const { return room_; }
 
   void RestoreStoredEntry(session::PartitionId partition,
                           const session::StoredEntry& stored) override;

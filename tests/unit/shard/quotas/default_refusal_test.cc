@@ -101,6 +101,33 @@ TEST_P(DefaultRefusalTest, AUsersQueueThatRefusesDoesNotShieldItsManySmallOnesTh
   EXPECT_EQ(scene.Drain("kept"), kept);
 }
 
+// The heavy user holds 520 messages and the light user 350, but the light user's queue is the
+// largest.
+TEST_P(DefaultRefusalTest, AllThatAUserHoldsCountsWhenAQueueHasToGiveWay) {
+  for (const std::string other : {"$delayed/9999/later", "kept"}) {
+    for (const WhenFull when_full : {WhenFull::kRefuse, WhenFull::kDrop}) {
+      SCOPED_TRACE(other + (when_full == WhenFull::kDrop ? ", dropping" : ", refusing"));
+      NodeOptions options = Options();
+      options.queue_rules = {{.client_id = "viewer*", .when_full = when_full}};
+      QueueScene scene(options);
+      scene.Listen({"sender", "nothing", 0, "heavy", false});
+      scene.Away({"kept", "kept", 0, "heavy"});
+      scene.Away({"viewer-heavy", "heavy", 0, "heavy"});
+      scene.Away({"viewer-light", "light", Last(), "light"});
+      for (int i = 0; i < 190; ++i)
+        scene.Publish(
+            {.topic = other + (other == "kept" ? "" : std::to_string(i)), .by = "sender"});
+      std::vector<int> light = scene.Publish({"light", 350});
+      scene.Publish({"heavy", 330});
+      Wait(&scene, 6);
+      for (const int number : scene.Publish({"light", 3}))
+        light.push_back(number);
+      EXPECT_EQ(light.size(), 353U);
+      EXPECT_EQ(scene.Drain("viewer-light"), light);
+    }
+  }
+}
+
 TEST_P(DefaultRefusalTest, OtherFullQueuesFlowSoonAfterOneIsRemoved) {
   QueueScene scene(Options());
   scene.Away({"retired", "retired", Last()});
