@@ -101,7 +101,7 @@ TEST_P(DefaultRefusalTest, AUsersQueueThatRefusesDoesNotShieldItsManySmallOnesTh
   EXPECT_EQ(scene.Drain("kept"), kept);
 }
 
-// The heavy user holds 520 messages and the light user 350, but the light user's queue is the
+// The heavy user holds 520 messages and the light user 365, but the light user's queue is the
 // largest.
 TEST_P(DefaultRefusalTest, AllThatAUserHoldsCountsWhenAQueueHasToGiveWay) {
   for (const std::string other : {"$delayed/9999/later", "kept"}) {
@@ -117,12 +117,12 @@ TEST_P(DefaultRefusalTest, AllThatAUserHoldsCountsWhenAQueueHasToGiveWay) {
       for (int i = 0; i < 190; ++i)
         scene.Publish(
             {.topic = other + (other == "kept" ? "" : std::to_string(i)), .by = "sender"});
-      std::vector<int> light = scene.Publish({"light", 350});
+      std::vector<int> light = scene.Publish({"light", 365});
       scene.Publish({"heavy", 330});
       Wait(&scene, 6);
       for (const int number : scene.Publish({"light", 3}))
         light.push_back(number);
-      EXPECT_EQ(light.size(), 353U);
+      EXPECT_EQ(light.size(), 368U);
       EXPECT_EQ(scene.Drain("viewer-light"), light);
     }
   }
