@@ -221,6 +221,18 @@ def test_logins_beside_a_storm_take_less_than_two_seconds(tmp_path, configure, s
                 assert time.monotonic() - began < 2
 
 
+def test_long_topics_that_wait_for_acl_url_take_no_login_from_another_tenant(tmp_path, configure, servers):
+    amounts = LIGHT._replace(filter_bytes=4_000)
+    configure(amounts)
+    with start_node(tmp_path) as node:
+        quiet = QuietTenant(Tenant(node, "ann"), servers).tenant
+        with contextlib.closing(BusyTenant(Tenant(node, "hog"), [node.devices], random.Random(0), servers, amounts)) as hog:
+            assert hog.step(next(each for each in hog.deeds if each.__name__ == "storm_topics"))
+            print(f"{value(node, 'skeinmq_client_memory_bytes') // MIB:.0f} MiB")
+            log_in_every_way(quiet, servers)
+            assert "memory.pressure" not in node.log()
+
+
 @pytest.mark.parametrize("rules_come", ["before the login", "after the login"])
 def test_a_tenant_whose_users_have_many_rules_gives_way_at_the_memory_limit(tmp_path, rules_come):
     limits = {"max_client_memory": "96MiB", "max_user_bytes": "64MiB", "max_loop_lag_ms": "1h"}

@@ -13,6 +13,8 @@ namespace skein::auth {
 namespace {
 
 constexpr int kPollMs = 1'000;
+// Of the bodies in one queue. Clients choose their size, and no user is charged for them.
+constexpr size_t kMaxWaitingBytes = size_t{8} << 20;
 constexpr long kConnectionsKept = 128;  // NOLINT(google-runtime-int): libcurl's type
 
 }  // namespace
@@ -179,7 +181,8 @@ void Fetcher::Send(FetchRequest request, Done done) {
     }
     transfer->lane = lane.get();
     const Turn turn = transfer->request.turn;
-    out = lane->waiting.Push(turn, std::move(transfer));
+    const size_t places = 1 + (transfer->request.body.size() * max_waiting_ / kMaxWaitingBytes);
+    out = lane->waiting.Push(turn, std::move(transfer), places);
     // Nobody who does without HTTP pays for a thread.
     if (!thread_.joinable()) thread_ = std::thread([this] { Run(); });
   }

@@ -2,8 +2,8 @@
 //
 // Purpose: a tenant or source that asks for much waits for itself, and not others for it. Items
 // that are `first` go before the others of their tenant. Owner: a pool or a client of back ends,
-// which locks. Thread: confined to its owner. Limits: `maximum` items, and as many that are first;
-// when it is full, the largest source of the largest tenant loses its newest.
+// which locks. Thread: confined to its owner. Limits: about `maximum` places, and as many items
+// that are first; when it is full, the largest source of the largest tenant loses its newest.
 #pragma once
 
 #include <algorithm>
@@ -27,8 +27,9 @@ class TurnQueue {
   explicit TurnQueue(size_t maximum, size_t batch = 1)
       : maximum_(std::max<size_t>(maximum, 1)), batch_(batch) {}
 
-  // What finds no room: nothing, `item` itself, or another source's.
-  std::optional<Item> Push(const Turn& turn, Item item) {
+  // Returns what finds no room: nothing, `item` itself, or another source's. A large item takes
+  // several places.
+  std::optional<Item> Push(const Turn& turn, Item item, size_t places = 1) {
     if (turn.first && first_ < maximum_) {
       ++first_;
       Enter(turn.tenant).first.push_back(std::move(item));
@@ -36,14 +37,14 @@ class TurnQueue {
     }
     std::optional<Item> out;
     if (lengths_.total() >= maximum_) {
-      out = MakeRoomFor(turn);
+      out = MakeRoomFor(turn, places);
       if (!out.has_value()) return item;
     }
     Tenant& tenant = Enter(turn.tenant);
-    std::deque<Item>& items = tenant.sources[turn.source];
-    if (items.empty()) tenant.turns.push_back(turn.source);
-    items.push_back(std::move(item));
-    Count(turn.tenant, turn.source, 1);
+    Source& source = tenant.sources[turn.source];
+    if (source.items.empty()) tenant.turns.push_back(turn.source);
+    source.items.emplace_back(std::move(item), places);
+    SetLength(turn.tenant, turn.source, source.length + places);
     return out;
   }
 
@@ -72,7 +73,7 @@ class TurnQueue {
   void Clear() { *this = TurnQueue(maximum_, batch_); }
 
  private:
-  // How many items each key has.
+  // How many places each key has.
   template <typename Key>
   class Lengths {
    public:
@@ -89,12 +90,17 @@ class TurnQueue {
     size_t total_ = 0;
   };
 
+  struct Source {
+    std::deque<std::pair<Item, size_t>> items;  // with their places
+    size_t length = 0;                          // the sum of those
+  };
+
   struct Tenant {
     bool empty() const { return first.empty() && turns.empty(); }
 
     std::deque<Item> first;
-    absl::flat_hash_map<IpBytes, std::deque<Item>> sources;  // those that wait
-    std::deque<IpBytes> turns;                               // each of them once
+    absl::flat_hash_map<IpBytes, Source> sources;  // those that wait
+    std::deque<IpBytes> turns;                     // each of them once
     Lengths<IpBytes> lengths;
     size_t served = 0;  // items of the current turn
   };
@@ -105,12 +111,11 @@ class TurnQueue {
     return found->second;
   }
 
-  // The source has got an item (step 1), or lost one (step -1).
-  void Count(size_t key, const IpBytes& source, int step) {
+  // The source has got an item, or lost one.
+  void SetLength(size_t key, const IpBytes& source, size_t length) {
     Tenant& tenant = tenants_.at(key);
     const size_t before = tenant.lengths.total();
-    const size_t length = tenant.sources.at(source).size();
-    tenant.lengths.Change(source, length - step, length);
+    tenant.lengths.Change(source, std::exchange(tenant.sources.at(source).length, length), length);
     lengths_.Change(key, before, tenant.lengths.total());
     if (length > 0) return;
     if (tenant.turns.front() == source) tenant.served = 0;
@@ -118,26 +123,31 @@ class TurnQueue {
     tenant.sources.erase(source);
   }
 
-  std::optional<Item> MakeRoomFor(const Turn& turn) {
+  std::optional<Item> MakeRoomFor(const Turn& turn, size_t places) {
     const auto own = tenants_.find(turn.tenant);
     const auto [most, largest] = lengths_.longest();
-    if (most > (own == tenants_.end() ? 0 : own->second.lengths.total()) + 1)
+    if (most > (own == tenants_.end() ? 0 : own->second.lengths.total()) + places)
       return DropNewest(largest);
     if (own == tenants_.end() || own->second.sources.empty()) return std::nullopt;
     const auto source = own->second.sources.find(turn.source);
-    const size_t length = source == own->second.sources.end() ? 0 : source->second.size();
-    if (own->second.lengths.longest().first <= std::max(length + 1, batch_)) return std::nullopt;
+    const size_t length = source == own->second.sources.end() ? 0 : source->second.length;
+    if (own->second.lengths.longest().first <= std::max(length + places, batch_))
+      return std::nullopt;
     return DropNewest(turn.tenant);
   }
 
-  // The tenant has more than one item.
   Item DropNewest(size_t key) {
     Tenant& tenant = tenants_.at(key);
     const IpBytes source = tenant.lengths.longest().second;
-    std::deque<Item>& items = tenant.sources.at(source);
-    Item item = std::move(items.back());
+    auto& [items, length] = tenant.sources.at(source);
+    Item item = std::move(items.back().first);
+    const size_t places = items.back().second;
     items.pop_back();
-    Count(key, source, -1);
+    SetLength(key, source, length - places);
+    if (tenant.empty()) {
+      tenants_.erase(key);
+      turns_.erase(std::ranges::find(turns_, key));
+    }
     return item;
   }
 
@@ -150,15 +160,16 @@ class TurnQueue {
       return item;
     }
     const IpBytes source = tenant.turns.front();
-    std::deque<Item>& items = tenant.sources.at(source);
-    Item item = std::move(items.front());
+    auto& [items, length] = tenant.sources.at(source);
+    Item item = std::move(items.front().first);
+    const size_t places = items.front().second;
     items.pop_front();
     if (!items.empty() && ++tenant.served == batch_) {
       tenant.served = 0;
       tenant.turns.pop_front();
       tenant.turns.push_back(source);
     }
-    Count(key, source, -1);
+    SetLength(key, source, length - places);
     return item;
   }
 

@@ -10,12 +10,12 @@ namespace {
 class TurnQueueTest : public ::testing::Test {
  protected:
   // "a1" is of source a, and "a1x" also of tenant x. What had to go; "": nothing.
-  std::string Push(const std::string& item, bool first = false) {
+  std::string Push(const std::string& item, bool first = false, size_t places = 1) {
     Turn turn;
     turn.source[0] = static_cast<uint8_t>(item[0]);
     turn.first = first;
     turn.tenant = KeyOfTenant(item.substr(2));
-    return queue_.Push(turn, item).value_or("");
+    return queue_.Push(turn, item, places).value_or("");
   }
   std::string PopAll() {
     std::string all;
@@ -73,6 +73,17 @@ TEST_F(TurnQueueTest, KnownClientsGoFirstOnlyInsideTheirTenant) {
     Push(item, true);
   EXPECT_EQ(Push("e1y", true), "");
   EXPECT_EQ(PopAll(), "a1x e1y b1x c1x d1x");
+}
+
+TEST_F(TurnQueueTest, ALargeItemTakesSeveralPlacesAndGivesThemUp) {
+  EXPECT_EQ(Push("a1x", false, /*places=*/4), "");
+  EXPECT_EQ(Push("a2x"), "a2x");
+  EXPECT_EQ(Push("b1y", false, /*places=*/4), "b1y") << "it would have as much";
+  EXPECT_EQ(Push("b2y"), "a1x") << "the tenant's only item";
+  EXPECT_EQ(Push("a3x", false, /*places=*/3), "");
+  EXPECT_EQ(PopAll(), "b2y a3x");
+  for (const char* item : {"a1", "a2", "a3", "a4"})
+    EXPECT_EQ(Push(item), "");
 }
 
 TEST_F(TurnQueueTest, ABatchGoesInOneTurnAndLosesNothingToANewcomer) {
