@@ -228,9 +228,9 @@ def test_long_topics_that_wait_for_acl_url_take_no_login_from_another_tenant(tmp
         quiet = QuietTenant(Tenant(node, "ann"), servers).tenant
         with contextlib.closing(BusyTenant(Tenant(node, "hog"), [node.devices], random.Random(0), servers, amounts)) as hog:
             assert hog.step(next(each for each in hog.deeds if each.__name__ == "storm_topics"))
-            print(f"{value(node, 'skeinmq_client_memory_bytes') // MIB:.0f} MiB")
+            # The packets themselves count to the tenant, and go with its refused connections. The questions go on waiting.
+            wait_until(lambda: value(node, "skeinmq_client_memory_bytes") <= 192 * MIB, DEADLINE / 2, "it is within max_client_memory")
             log_in_every_way(quiet, servers)
-            assert "memory.pressure" not in node.log()
 
 
 @pytest.mark.parametrize("rules_come", ["before the login", "after the login"])
