@@ -435,12 +435,12 @@ void MembershipCore::Wish(ClusterState* state) {
 void MembershipCore::WishEvictions(ClusterState* state) {
   detector_.Judge(wall_, state);
   if (!state->nodes.at(options_.node).counted() || disk_.ailing()) return;
+  const NodeNumber culprit = detector_.Losses(*state).FindCulprit();
   for (auto& [name, node] : state->nodes) {
     if (!node.counted() || node.number == self_) continue;
-    std::string why = WhyLossy(node.number, *state);
+    std::string why = node.number == culprit ? WhyLossy(culprit, *state) : "";
     // If this node's own links are bad, healthy peers seem to lag.
-    if (why.empty() && detector_.Losses(*state).FindCulprit() != self_)
-      why = detector_.WhyLags(node.number);
+    if (why.empty() && culprit != self_) why = detector_.WhyLags(node.number);
     if (!why.empty() && IsDispensable(node.number, *state)) node.SetAway(wall_, std::move(why));
   }
 }
