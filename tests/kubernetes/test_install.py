@@ -49,9 +49,7 @@ def test_rendered_and_applied_three_times_it_is_mended_by_deleting_the_pods(rele
     apply("image.tag=missing,image.pullPolicy=Never")
     until(lambda: len(release.pods()) == 2, "the pods exist")
     apply("extraEnv[0].name=TZ,extraEnv[0].value=UTC")
-    broken = release.pods()
-    release.kubectl("delete", "pods", "-l", "app.kubernetes.io/instance=mq", "--wait=false")  # it can wait for their namesakes
-    release.wait_replaced(broken)
+    release.delete(0, 1)
     release.settle()
     before = release.processes()
     apply("extraEnv[0].name=TZ,extraEnv[0].value=UTC")
