@@ -19,7 +19,7 @@ from support.terminal import blocks, chapter
 sys.path.append(str(ROOT / "tests/helm"))
 from debian_package import MACHINE, on_a_copy  # noqa: E402
 
-pytestmark = pytest.mark.skipif("REHEARSAL" not in os.environ, reason="tests/rehearse.sh runs these")
+pytestmark = pytest.mark.only_if("REHEARSAL" in os.environ)  # tests/rehearse.sh runs these
 
 REHEARSAL = pathlib.Path(os.environ.get("REHEARSAL", "/nonexistent"))
 REGISTRY = "127.0.0.1:5000/iot"
