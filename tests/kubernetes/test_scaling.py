@@ -44,22 +44,25 @@ def test_5_to_3_spends_no_time_on_one_copy(release):
     assert len(copies) > 1 and min(copies) == 3 and figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
 
 
-@pytest.mark.parametrize("percent", [45, 55, 80], ids=["45_percent", "55_percent", "80_percent"])
-def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
-    """From 5 pods to 3. At 45 % of every pod's quota the queues fit. At 55 % their sum fits, but the pods get unequal shares."""
+@pytest.mark.parametrize("percent, large_percent, pods_without_room", [(45, 0, 0), (45, 30, 1), (80, 0, 3)],
+                         ids=["45_percent", "one_large_queue", "80_percent"])
+def test_a_scale_down_with_full_queues_drops_nothing(release, percent, large_percent, pods_without_room):
+    """From 5 pods to 3. At 45 % of every pod's quota the queues fit. With one large queue more their sum fits, but one pod has no room."""
     quota, sessions = 16 << 20, 2000
 
-    def same_for_each_pod():
+    def payload_sizes():
         release.settle()
         clients = json.loads(release.skeinmqctl(0, "--json", "clients", "list", "--prefix=offline-", "--all"))["clients"]
         owned = collections.Counter(client["owner"] for client in clients)
-        return {client["client_id"]: quota * percent // 100 // (owned[client["owner"]] * QUEUED_EACH) for client in clients}
+        sizes = {client["client_id"]: quota * percent // 100 // (owned[client["owner"]] * QUEUED_EACH) for client in clients}
+        sizes["offline-0"] += quota * large_percent // 100 // QUEUED_EACH
+        return sizes
 
     def shares_of_three():
         whole = release.monitor.value('sum(skeinmq_partitions_led{instance=~".*-[012]"})') == 256
         found = release.monitor.query(f'skeinmq_queue_quota_used_bytes{{instance=~".*-[012]"}} / {quota}')
         return whole and {each["metric"]["instance"]: float(each["value"][1]) for each in found}
-    release.start(f"replicaCount=5,config.limits.max_total_queued_bytes={quota >> 20}MiB", offline=sessions, queued_bytes=same_for_each_pod)
+    release.start(f"replicaCount=5,config.limits.max_total_queued_bytes={quota >> 20}MiB", offline=sessions, queued_bytes=payload_sizes)
     used = until(lambda: (share := release.monitor.value("min(skeinmq_queue_quota_used_bytes)") / quota) >= percent / 100 and share,
                  f"the queues have {percent} % of the quota", 60)
     if percent == 80:
@@ -72,10 +75,10 @@ def test_a_scale_down_with_full_queues_drops_nothing(release, percent):
     figures = release.finish(percent_of_quota=round(100 * used), fullest_afterwards=round(100 * max(shares.values())),
                              leaves_over_quota=len(told))
     without_room = {pod for pod, share in shares.items() if share > 15 / 16}
-    assert len(without_room) == {45: 0, 55: 1, 80: 3}[percent], shares
+    assert len(without_room) == pods_without_room, shares
     assert {pod for line in told for pod in re.findall(r"node '(.+?)' would hold", line)} == without_room, told
     assert all("max_total_queued_bytes" in line for line in told)
-    if percent == 45:
+    if pods_without_room == 0:
         assert figures["alerts"] == []
     if percent == 80:
         assert "SkeinMQOverQuota" in figures["alerts"]
@@ -113,7 +116,7 @@ def test_3_to_5_to_1_and_to_5_onto_stale_volumes(release):
 
 
 def test_5_to_0_is_quick_and_3_say_which_pods_they_need(release):
-    release.start("replicaCount=5")
+    release.start("replicaCount=5,cluster.copies=2")  # of three copies, any three pods would have one
     began = time.monotonic()
     release.scale(0)
     until(lambda: not release.pods(), "all pods have ended")

@@ -92,7 +92,7 @@ def test_a_rollback_to_a_refused_revision_leaves_the_release_usable(release):
     assert release.processes() == before
     assert "default: deny" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
     release.helm("rollback", "mq", 1)
-    assert "rules: [{allow: all}]" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
+    assert "default: allow" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
 
 
 @needs_machine
@@ -105,7 +105,8 @@ def test_volumes_and_quotas_grow_by_the_printed_steps(release):
         release.kubectl(*shlex.split(command))
     assert release.processes() == before
     assert "do not use `helm rollback`" in release.upgrade("persistence.size=16Gi,persistence.retention.whenDeleted=Retain")
-    until(lambda: release.monitor.value("min(skeinmq_queue_quota_bytes)") == 3072 << 20, "all nodes have the quota")
+    quota = (16 << 30) * 3 // 8 // 3  # three eighths of a volume, divided by the copies
+    until(lambda: release.monitor.value("min(skeinmq_queue_quota_bytes)") == quota, "all nodes have the quota")
     release.finish()
     assert release.processes() == before
     assert release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.resources.requests.storage}") == "16Gi 16Gi 16Gi"
