@@ -28,8 +28,9 @@ failures=()
 left_out=()
 named=60
 # The full run takes them in this order: those that find most come first.
-lanes=(quick integration cluster lint sim asan tsan nightly upgrades faults-{1..2} queues long-{1..4} overload kubernetes fuzz
+lanes=(quick integration cluster lint sim asan tsan nightly upgrades faults-{1..2} queues long-{1..4} overload kubernetes rollouts fuzz
   asan-marked tsan-marked links includes analysis asan-rest-{1..2} tsan-rest-{1..6})
+rollouts="test_scaling.py or test_upgrades.py" # of the scenarios on Kubernetes
 process_test_seconds=150 # the gate's budget
 pytest_options=(-q -rfEs -p no:cacheprovider -o timeout=600)
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
@@ -280,8 +281,12 @@ test_upgrade_from() { # COMMIT
   step "upgrade from $1" "$results/upgrade-$1.xml" "$root/tests/helm/mixed_versions.sh" "$1" --junitxml="$results/upgrade-$1.xml"
 }
 
+test_on_kubernetes() { # PYTEST-EXPRESSION
+  step "Kubernetes" "$results/$lane.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" -k "$1" --junitxml="$results/$lane.xml"
+}
+
 test_kubernetes() {
-  step "Kubernetes" "$results/kubernetes.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" --junitxml="$results/kubernetes.xml"
+  test_on_kubernetes "not ($rollouts)"
   step "Kubernetes with IPv6" "$results/ipv6.xml" "$root/tests/kubernetes.sh" --ipv6 -k ipv6 --junitxml="$results/ipv6.xml"
   step "rehearsal of a release" "$results/rehearsal.xml" "$root/tests/rehearse.sh" "$root/build/release" --junitxml="$results/rehearsal.xml"
 }
@@ -377,6 +382,7 @@ run_long_lane() {
       test_upgrade_from 1790aa85
       ;;
     kubernetes) ! has_micromamba tests/kubernetes.sh || test_kubernetes ;;
+    rollouts) ! has_micromamba tests/kubernetes.sh || test_on_kubernetes "$rollouts" ;;
     asan-marked) MARKS="asan and not long" test_integration asan-ubsan ;;
     tsan-marked)
       test_units tsan -LE tidy

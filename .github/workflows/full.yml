@@ -21,7 +21,7 @@ jobs:
       fail-fast: false
       matrix:
         lane: [quick, integration, cluster, lint, sim, asan, tsan, nightly, upgrades, faults-1, faults-2, queues,
-               long-1, long-2, long-3, long-4, overload, kubernetes, fuzz, asan-marked, tsan-marked, links, includes, analysis,
+               long-1, long-2, long-3, long-4, overload, kubernetes, rollouts, fuzz, asan-marked, tsan-marked, links, includes, analysis,
                asan-rest-1, asan-rest-2, tsan-rest-1, tsan-rest-2, tsan-rest-3, tsan-rest-4, tsan-rest-5, tsan-rest-6]
     runs-on: ubuntu-24.04
     timeout-minutes: 190
@@ -38,7 +38,7 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.lane == 'nightly' || matrix.lane == 'kubernetes'
+        if: matrix.lane == 'nightly' || matrix.lane == 'kubernetes' || matrix.lane == 'rollouts'
         with:
           init-shell: none
       # The step's own limit leaves time to save the results of a run that hangs.
