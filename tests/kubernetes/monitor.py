@@ -67,7 +67,7 @@ class Monitor:
         until(lambda: (self.value("max(timestamp(up))") or 0) > ended + 2, "Prometheus has scraped the final state twice")
         since = f"{int(time.time() - self.began)}s"
         fired = self.query(f'max_over_time(ALERTS{{{OF_THE_CHART},alertstate="firing"}}[{since}])')
-        return {"seconds_on_one_copy": int(self.value(f"count_over_time((max(skeinmq_partitions_at_risk) > 0)[{since}:1s])") or 0),
+        return {"seconds_at_risk": int(self.value(f"count_over_time((max(skeinmq_partitions_at_risk) > 0)[{since}:1s])") or 0),
                 "alerts": sorted({each["metric"]["alertname"] for each in fired})}
 
     def close(self):

@@ -33,7 +33,7 @@ def test_a_single_node_grows_to_three_as_the_manual_says(release):
     assert len(release.pods()) == 3
 
 
-def test_5_to_3_spends_no_time_on_one_copy(release):
+def test_5_to_3_never_lacks_a_copy(release):
     release.start("replicaCount=5")
     with release.fewest_copies() as copies:
         release.upgrade("replicaCount=3")
@@ -41,7 +41,7 @@ def test_5_to_3_spends_no_time_on_one_copy(release):
     release.skeinmqctl(0, "backup", "--to=/tmp/backups")
     wait_calm(release)
     figures = release.finish(fewest_copies=min(copies))
-    assert len(copies) > 1 and min(copies) == 3 and figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
+    assert len(copies) > 1 and min(copies) == 3 and figures["seconds_at_risk"] == 0 and figures["alerts"] == []
 
 
 @pytest.mark.parametrize("percent, large_percent, pods_without_room", [(45, 0, 0), (45, 30, 1), (80, 0, 3)],
@@ -90,7 +90,7 @@ def test_with_etcd_kubectl_scale_is_a_planned_leave_too(release):
     release.settle()
     wait_calm(release)
     figures = release.finish()
-    assert figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
+    assert figures["seconds_at_risk"] == 0 and figures["alerts"] == []
 
 
 @needs_machine
@@ -144,7 +144,7 @@ def test_the_autoscaler_of_the_example_adds_pods_and_a_rollback_keeps_them(relea
     release.settle()
     before = release.processes()
     release.helm("rollback", "mq", 1)
-    assert release.finish()["seconds_on_one_copy"] == 0 and release.processes() == before
+    assert release.finish()["seconds_at_risk"] == 0 and release.processes() == before
 
 
 @pytest.mark.alone
