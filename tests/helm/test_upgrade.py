@@ -106,7 +106,7 @@ def test_the_quotas_of_a_new_release_allow_for_three_copies_also_after_an_upgrad
         api.objects.update(documents_of(helm("helm4", "template", "mq", CHART, "--namespace", "iot", "--dry-run=server",
                                              "--disable-openapi-validation", "--kube-apiserver", api.url, *arguments)))
         limits = definitions_of(api.objects)["limits"]
-        assert (limits["max_total_queued_bytes"], limits["max_total_connector_bytes"]) == ("1023MiB", "341MiB")  # rounded down
+        assert (limits["max_total_queued_bytes"], limits["max_total_connector_bytes"]) == ("1024MiB", "341MiB")
 
 
 @pytest.mark.servers

@@ -200,13 +200,13 @@ a lower one would cut what is queued. Connectors have a quota of their own (skei
 */}}
 {{- define "skeinmq.diskLimits" -}}
 {{- $volume := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
-{{- $own := divf $volume (include "skeinmq.sizedForCopies" .) -}}
-{{- $queues := mulf $own 0.375 -}}
+{{- $copies := include "skeinmq.sizedForCopies" . -}}
+{{- $queues := divf (mulf $volume 0.375) $copies -}}
 {{- $running := dig "limits" "max_total_queued_bytes" "" .mq.running.config | toString -}}
 {{- $running = default (dig "metadata" "annotations" "skeinmq/queue-quota" "" .mq.running.access) $running -}}
 {{- $running = regexFind "^[0-9]+MiB$" $running | trimSuffix "MiB" | float64 -}}
 {{- if le $running (mulf $volume 0.375) }}{{ $queues = maxf $queues $running }}{{ end -}}
-{{- $limits := dict "total_queued" $queues "retained" (divf $volume 8) "outbox" (divf $own 4) "connector_queued" (divf $volume 16) -}}
+{{- $limits := dict "total_queued" $queues "retained" (divf $volume 8) "outbox" (divf $volume 4 $copies) "connector_queued" (divf $volume 16) -}}
 {{- range $key, $mebibytes := $limits }}
 max_{{ $key }}_bytes: {{ int64 $mebibytes | max 1 | min 1048576 }}MiB
 {{- end }}
