@@ -12,6 +12,7 @@ from mqtt_client import Client
 pytestmark = pytest.mark.release  # its test is `slow`
 
 PAYLOAD = b"to all " + b"." * 1000
+AT_ONCE = 1000  # logins that wait for their answer: a listener refuses more than its max_handshakes
 
 
 class Crowd:
@@ -21,12 +22,16 @@ class Crowd:
         self.selector = selectors.EpollSelector()
         self.sockets = []
         self.received = {}
-        for number in range(count):
+        for first in range(0, count, AT_ONCE):
+            self._subscribe(address, topic, range(first, min(first + AT_ONCE, count)))
+
+    def _subscribe(self, address, topic, numbers):
+        for number in numbers:
             # Loopback has many addresses: the ports of one are not used up.
             source = (f"127.0.{1 + number // 5000}.1", 0)
             self.sockets.append(socket.create_connection(address, timeout=SECONDS, source_address=source))
             self.sockets[-1].sendall(wire.connect(4, f"{topic}-{number}") + wire.subscribe(4, 1, [(topic, 0)]))
-        for sock in self.sockets:
+        for sock in self.sockets[numbers.start:]:
             self._read_exactly(sock, 4 + 5)  # CONNACK and SUBACK
             sock.setblocking(False)
             self.selector.register(sock, selectors.EVENT_READ)
