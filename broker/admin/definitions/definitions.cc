@@ -139,11 +139,11 @@ absl::Status CheckBacklogs(const ApiOptions& api, const Steps& steps) {
     if (messages == 0) continue;
     if (step.entry().kind == "streams") {
       return absl::FailedPreconditionError(absl::StrCat(
-          step.entry().key(), " holds ", inspect::Counted(messages, "message"), ", ",
+          step.entry().key(), " holds ", shard::inspect::Counted(messages, "message"), ", ",
           step.after ? "and would keep less" : "which would be lost", "; use --force"));
     }
     return absl::FailedPreconditionError(absl::StrCat(
-        step.entry().key(), " holds ", inspect::Counted(messages, "message"),
+        step.entry().key(), " holds ", shard::inspect::Counted(messages, "message"),
         messages == 1 ? " or dead letter" : " or dead letters", ", which would ",
         step.after ? "follow the change" : "be lost", "; let them drain, or use --force"));
   }

@@ -2,6 +2,7 @@
 //
 // Purpose: what is below /api/v1/queues/{name}; any node answers for the whole cluster. Thread: any
 // of the API's.
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
